@@ -22,6 +22,12 @@ static void read_flow(void *arg, struct rd key)
         abort();
 }
 
+static void read_pair(void *arg, struct rd key, struct rd value)
+{
+    read_flow(arg, key);
+    read_flow(arg, value);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     uint8_t out[RELAY_HELLO_MAX];
@@ -33,6 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     (void)relay_counter_read(r);
     (void)relay_handle_read(r);
     relay_keys_read(r, read_flow, NULL);
+    relay_map_read(r, read_pair, NULL);
     (void)relay_echoes_read(echoes, ARRAY_SIZE(echoes), r, IP_V4);
     (void)relay_echoes_read(echoes, ARRAY_SIZE(echoes), r, IP_V6);
     if (relay_hello_read(&h, &r) < 0)

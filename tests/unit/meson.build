@@ -83,6 +83,7 @@ foreach name, deps : {
   'relay/handoff_fsm': [relay],
   'relay/handoff_pace_fsm': [relay],
   'relay/proxy_rules_fsm': [relay],
+  'relay/relay_buckets': [relay],
   'relay/relay_fsm': [relay],
   'relay/relay_shares': [relay],
   'relay/relay_wire': [relay],

@@ -27,6 +27,8 @@
 /* Services that all have it may share an address although their Pods or policies differ. */
 #define ANNOTATION_SHARE "steellb.io/share"
 #define SHARE_ANY_BACKENDS "any-backends"
+#define ANNOTATION_BALANCE "steellb.io/balance" /* see decide/decide_balance.h */
+#define BALANCE_PODS "pods"
 
 /* --- on an IPAddressPool --- */
 
@@ -71,6 +73,7 @@
     {OBJ_L2_ADVERTISEMENT, ANNOTATION_PLACEMENT}, \
     {OBJ_SERVICE, ANNOTATION_YIELD}, \
     {OBJ_SERVICE, ANNOTATION_SHARE}, \
+    {OBJ_SERVICE, ANNOTATION_BALANCE}, \
     {OBJ_SERVICE, ANNOTATION_PROBE}, \
     {OBJ_SERVICE, ANNOTATION_PROBE_INTERVAL}, \
     {OBJ_SERVICE, ANNOTATION_PROBE_CREDENTIALS}, \

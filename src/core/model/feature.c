@@ -18,6 +18,7 @@ static const char *const names[FEATURES] = {
     [FEATURE_MED_FAILOVER] = "med-failover",
     [FEATURE_DRAIN] = "full-drain",
     [FEATURE_SHARING] = "any-backends",
+    [FEATURE_BALANCE] = "balance",
 };
 
 const char *feature_name(enum feature f)

@@ -25,8 +25,9 @@ enum feature {
     FEATURE_MED_FAILOVER,   /* announce/med_failover.h */
     FEATURE_DRAIN,          /* a drained node ranks last, and hands off its connections */
     FEATURE_SHARING,        /* decide/decide_sharing.h */
+    FEATURE_BALANCE,        /* decide/decide_balance.h */
 };
-enum { FEATURES = FEATURE_SHARING + 1 };
+enum { FEATURES = FEATURE_BALANCE + 1 };
 
 #define CAPABILITY(feature) (UINT32_C(1) << (feature))
 #define CAPABILITIES_ALL (CAPABILITY(FEATURES) - 1)

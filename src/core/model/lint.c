@@ -390,6 +390,18 @@ static void check_share(const struct object *o, struct fault_list *warnings)
                   " has no effect without a sharing key; add metallb.io/" ANNOTATION_SHARING);
 }
 
+static void check_balance(const struct object *o, struct fault_list *warnings)
+{
+    const char *value =
+        o->kind == OBJ_SERVICE ? label_find(&o->meta.annotations, ANNOTATION_BALANCE) : NULL;
+
+    if (value != NULL && !service_asks_for_balance(&o->meta))
+        fault_add(warnings, o,
+                  "annotation " ANNOTATION_BALANCE
+                  " is \"%s\", which has no effect; use " BALANCE_PODS ", or remove the annotation",
+                  excerpt_of(value).s);
+}
+
 static void check_monitor(const struct object *o, struct fault_list *warnings)
 {
     const char *value = label_find(&o->meta.annotations, ANNOTATION_MONITOR);
@@ -455,6 +467,7 @@ void lint_values(const struct object *o, struct fault_list *warnings)
 {
     check_yield(o, warnings);
     check_share(o, warnings);
+    check_balance(o, warnings);
     check_monitor(o, warnings);
     check_addresses(o, warnings);
 }

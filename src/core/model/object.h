@@ -385,6 +385,7 @@ bool label_set_eq(const struct label_set *a, const struct label_set *b);
 const char *annotation_find(const struct meta *meta, const char *key);
 /* Whether the Service has a sharing key, and a valid ANNOTATION_SHARE. */
 bool service_shares_any_backends(const struct meta *service);
+bool service_asks_for_balance(const struct meta *service); /* a valid ANNOTATION_BALANCE */
 
 bool string_list_has(const struct string_list *list, const char *s);
 

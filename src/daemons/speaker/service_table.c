@@ -76,7 +76,8 @@ struct service_record *service_record_new(const struct object *o, bool with_port
     uint16_t ports[DECIDE_PORTS_MAX];
     size_t port_count = decide_asked_ports(ports, s);
     const size_t ingress_count = usable_ingress_count(o);
-    const bool is_sharer = service_shares_any_backends(&o->meta);
+    const bool is_sharer =
+        service_shares_any_backends(&o->meta) || service_asks_for_balance(&o->meta);
     struct service_record *r;
 
     put(&t, o->meta.uid);
@@ -106,7 +107,8 @@ struct service_record *service_record_new(const struct object *o, bool with_port
     r->health_port = s->health_check_node_port;
     r->yield = index_of(o, ANNOTATION_YIELD, yields, ARRAY_SIZE(yields));
     r->parts = (uint8_t)service_parts_announced(o);
-    r->shares_any_backends = is_sharer;
+    r->shares_any_backends = service_shares_any_backends(&o->meta);
+    r->asks_for_balance = service_asks_for_balance(&o->meta);
     r->may_share = annotation_find(&o->meta, ANNOTATION_SHARING) != NULL;
     return r;
 }
@@ -217,7 +219,7 @@ static void read_ports(struct service *ret, const struct service_record *r, cons
 
 struct object *service_record_read(const struct service_record *r, struct arena *a)
 {
-    struct label *annotations = arena_calloc(a, 5, sizeof(*annotations));
+    struct label *annotations = arena_calloc(a, 6, sizeof(*annotations));
     struct object *o = arena_alloc(a, sizeof(*o));
     const char *at = r->strings, *class, *home;
 
@@ -237,11 +239,14 @@ struct object *service_record_read(const struct service_record *r, struct arena 
     if (r->may_share)
         annotations[o->meta.annotations.count++] =
             (struct label){.key = "metallb.io/allow-shared-ip", .value = "a key"};
-    if (r->shares_any_backends) {
+    if (r->shares_any_backends)
         annotations[o->meta.annotations.count++] =
             (struct label){.key = ANNOTATION_SHARE, .value = SHARE_ANY_BACKENDS};
+    if (r->asks_for_balance)
+        annotations[o->meta.annotations.count++] =
+            (struct label){.key = ANNOTATION_BALANCE, .value = BALANCE_PODS};
+    if (service_record_is_steered(r))
         memcpy(&o->meta.created_ns, at + r->port_count * sizeof(uint16_t), sizeof(int64_t));
-    }
     if (*home != '\0')
         annotations[o->meta.annotations.count++] =
             (struct label){.key = ANNOTATION_HOME, .value = home};
@@ -261,7 +266,7 @@ struct object *service_record_read_ports(const struct service_record *r, struct 
 
     for (uint32_t i = 0; i < 4 + 2 * r->label_count + r->ingress_count; i++)
         (void)take(&at);
-    at += r->port_count * sizeof(uint16_t) + (r->shares_any_backends ? sizeof(int64_t) : 0);
+    at += r->port_count * sizeof(uint16_t) + (service_record_is_steered(r) ? sizeof(int64_t) : 0);
     port_record_read_service(&o->service, at, a);
     return o;
 }
@@ -750,11 +755,14 @@ void service_decide(const struct speaker *sp, const struct speaker_service *s, s
                     struct node_verdict *ret)
 {
     const struct sharer *sharer = map_find_str(&sp->sharers.by_key, s->key);
+    const struct balancer *balancer =
+        map_find(&sp->sharers.balancers, s->key, part_service_len(s->key));
     struct announce_question q = {
         .world = sp->config.cfg != NULL ? &sp->config.world : NULL,
         .node = sp->options->node,
         .lb_class = sp->options->lb_class,
         .sharing = sharer != NULL ? sharer->group : NULL,
+        .is_balanced = balancer != NULL && balancer->is_balanced,
         .drain_delay_over = sp->config.drain_delay_over,
         .others_unknown = sp->config.is_partial,
         .are_asked = sp->options->probe_interval_ns > 0,

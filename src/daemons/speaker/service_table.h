@@ -19,12 +19,18 @@ struct service_record {
     uint8_t monitor;    /* the same, of monitors */
     uint8_t parts;      /* service_parts_announced */
     bool is_load_balancer, is_local, has_class, may_share;
-    bool shares_any_backends; /* then `strings` has the creation time after the asked ports */
-    bool has_datagrams;       /* decide_has_datagrams */
+    /* With either, `strings` has the creation time after the asked ports, and all ports. */
+    bool shares_any_backends, asks_for_balance;
+    bool has_datagrams; /* decide_has_datagrams */
     /* uid, resource version, class, home, labels with their values, addresses; then the asked
      * ports; if made `with_ports`, then port_record.h */
     char strings[];
 };
+
+static inline bool service_record_is_steered(const struct service_record *r)
+{
+    return r->shares_any_backends || r->asks_for_balance;
+}
 
 /* Links an EndpointSlice or a status object to its Service. */
 struct record_link {

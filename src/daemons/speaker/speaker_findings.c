@@ -212,7 +212,16 @@ static bool has_ipvs(const struct speaker *sp)
 
 static void add_unsteered(const struct speaker *sp, struct speaker_report *r, struct arena *a)
 {
-    r->unsteered.items = arena_calloc(a, sp->sharers.by_key.count, sizeof(char *));
+    r->unsteered.items =
+        arena_calloc(a, sp->sharers.by_key.count + sp->sharers.balancers.count, sizeof(char *));
+    MAP_EACH (&sp->sharers.balancers, e) {
+        const struct balancer *b = e->value;
+
+        if (b->obstacle == NULL)
+            continue;
+        r->unsteered.items[r->unsteered.count++] = b->key;
+        r->steering_obstacle = b->obstacle;
+    }
     MAP_EACH (&sp->sharers.by_key, e) {
         const struct sharer *s = e->value;
 

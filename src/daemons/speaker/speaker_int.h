@@ -205,8 +205,22 @@ struct sharer {
     bool can_steer;       /* or need not; as of the last grouping */
 };
 
+/* A Service with ANNOTATION_BALANCE: speaker_balancing.c. */
+struct balancer {
+    const char *key;
+    const struct ip *ips;
+    size_t ip_count;
+    struct string_list others; /* the fit targets, except for this node */
+    bool is_balanced;
+    const char *unbalanced; /* as in struct decide_service */
+    bool is_reporter;       /* no node announces it in Layer 2, so this one sends the Event */
+    unsigned failed_looks;
+    const char *obstacle; /* a constant: why this node has been unable to steer it at all */
+};
+
 struct sharers {
-    struct map by_key; /* key -> struct sharer, in the arena */
+    struct map by_key;    /* key -> struct sharer, in the arena */
+    struct map balancers; /* key -> struct balancer, likewise */
     struct arena *arena;
     bool is_outdated;
     struct timer look;
@@ -326,12 +340,25 @@ void node_flows_on_service(struct speaker *sp, const struct speaker_service *s, 
  * ones stale. `s` may be NULL. */
 void node_flows_set_endpoints(struct speaker *sp, const struct speaker_service *s, bool is_stale);
 
-/* --- shared IPs: speaker_sharing.c --- */
+/* --- shared IPs and balanced Services: speaker_sharing.c, speaker_balancing.c --- */
+
+#define SPEAKER_NO_FORWARDING                                                                      \
+    "connection forwarding is off; see the chart value speaker.forwardConnections"
+enum { LOOKS_BEFORE_REPORT = 5 }; /* a new peer is verified by then */
+
+struct relay_share;
 
 void sharers_init(struct speaker *sp);
 void sharers_done(struct speaker *sp);
 bool service_is_sharer(const struct speaker *sp, const struct speaker_service *s);
 void sharers_update(struct speaker *sp); /* needs a configuration; all groups may change */
+struct relay_share sharer_ports(const struct service *service, struct arena *a); /* only those */
+struct string_list sharer_copy_names(struct string_list names, struct arena *a);
+
+/* Writes at most one share for each IP of the Services, and returns their number. */
+size_t balancers_update(struct speaker *sp, struct decide_service *all, size_t count,
+                        struct relay_share *ret, struct arena *a);
+void balancers_look(struct speaker *sp); /* once a second */
 
 /* --- ports that have responded: speaker_responses.c --- */
 

@@ -2,11 +2,13 @@
 /*
  * Services with ANNOTATION_SHARE depend on each other (decide/decide_sharing.h). When one changes,
  * this file groups them again, and tells connection forwarding which ports to steer. It also
- * reports the Services that this node announces but cannot steer.
+ * reports the Services that this node announces but cannot steer. Balanced Services depend on each
+ * other through their limit, so they are updated at the same time (speaker_balancing.c).
  */
 #include "base/log.h"
 #include "decide/decide_sharing.h"
 #include "model/problem.h"
+#include "model/service_parts.h"
 #include "relay/relay.h"
 #include "speaker/speaker_int.h"
 
@@ -14,7 +16,6 @@
 #include <stdlib.h>
 
 #define LOOK_NS NS_PER_SEC
-enum { LOOKS_BEFORE_REPORT = 5 }; /* a new peer is verified by then */
 
 /* --- reports --- */
 
@@ -25,7 +26,7 @@ static const char *obstacle_of(const struct speaker *sp, const struct sharer *s)
     if (s->targets.count == 0)
         return NULL;
     if (relay == NULL)
-        return "connection forwarding is off; see the chart value speaker.forwardConnections";
+        return SPEAKER_NO_FORWARDING;
     return relay_steering_obstacle(relay, s->ips, s->ip_count, &s->targets);
 }
 
@@ -85,7 +86,10 @@ static void look(void *arg)
         if (!sp->is_leaving && s->can_steer != can_steer(sp, s))
             regroup_soon(sp);
     }
-    if (sp->sharers.by_key.count > 0 && !sp->is_leaving)
+    if (sp->is_leaving)
+        return;
+    balancers_look(sp);
+    if (sp->sharers.by_key.count + sp->sharers.balancers.count > 0)
         timer_in(&sp->sharers.look, LOOK_NS);
 }
 
@@ -101,10 +105,14 @@ static struct decide_service read_service(const struct speaker *sp, const struct
                                           struct arena *kept, struct arena *a)
 {
     CLEANUP(ip_list_done) struct ip_list ips = {0};
+    const struct object *named = service_object(s, a);
+    struct object *service = service_record_read_ports(s->record, a);
 
+    service->meta = named->meta;
     service_record_each_address(s->record, add_address, &ips);
     return (struct decide_service){
-        .service = service_object(s, a),
+        .service = service,
+        .pool = ips.count > 0 ? snapshot_pool_of(sp->config.cfg, ips.items, ips.count) : NULL,
         .slices = service_slices(&sp->services, s, a),
         .addrs =
             ips.count > 0 ? arena_memdup(kept, ips.items, ips.count * sizeof(struct ip)) : NULL,
@@ -112,11 +120,9 @@ static struct decide_service read_service(const struct speaker *sp, const struct
     };
 }
 
-static struct relay_share share_of(const struct sharer *s, const struct service_record *record,
-                                   struct arena *kept, struct arena *a)
+struct relay_share sharer_ports(const struct service *service, struct arena *a)
 {
-    const struct service *service = &service_record_read_ports(record, a)->service;
-    struct relay_port *ports = arena_calloc(kept, service->port_count, sizeof(*ports));
+    struct relay_port *ports = arena_calloc(a, service->port_count, sizeof(*ports));
 
     for (size_t i = 0; i < service->port_count; i++) {
         const char *protocol = service->ports[i].protocol;
@@ -126,7 +132,18 @@ static struct relay_share share_of(const struct sharer *s, const struct service_
                             : str_eq(protocol, "SCTP") ? IPPROTO_SCTP
                                                        : IPPROTO_TCP;
     }
-    return (struct relay_share){s->ips, s->ip_count, ports, service->port_count, s->targets};
+    return (struct relay_share){.ports = ports, .port_count = service->port_count};
+}
+
+static struct relay_share share_of(const struct sharer *s, const struct service *service,
+                                   struct arena *kept)
+{
+    struct relay_share share = sharer_ports(service, kept);
+
+    share.ips = s->ips;
+    share.ip_count = s->ip_count;
+    share.nodes = s->targets;
+    return share;
 }
 
 static const char *first_target(const struct speaker *sp, const struct string_list *targets)
@@ -151,7 +168,7 @@ static struct mono switch_time(const struct speaker *sp, const struct decide_ser
     return mono_before(now, at) ? at : (struct mono){0};
 }
 
-static struct string_list copy_names(struct string_list names, struct arena *a)
+struct string_list sharer_copy_names(struct string_list names, struct arena *a)
 {
     struct string_list copy = {arena_calloc(a, names.count, sizeof(char *)), names.count};
 
@@ -178,8 +195,8 @@ static struct sharer *add_sharer(struct speaker *sp, const struct decide_service
     *s = (struct sharer){
         .key = key,
         .group = d->sharing,
-        .targets = copy_names(targets, kept),
-        .wanted = copy_names(wanted, kept),
+        .targets = sharer_copy_names(targets, kept),
+        .wanted = sharer_copy_names(wanted, kept),
         .ips = d->addrs,
         .ip_count = d->addr_count,
         .blocker = problem_text(decide_sharing_obstacle(&sp->config.world, d, kept)),
@@ -213,33 +230,33 @@ static void regroup(struct speaker *sp, const struct map *before)
     CLEANUP(xfreep) struct decide_service *all = NULL;
     struct arena *kept = sp->sharers.arena;
     struct relay_share *shares;
-    size_t count = 0, cap = 0, share_count = 0;
+    size_t count = 0, cap = 0, share_count, room = 0;
 
     MAP_EACH (&sp->services.by_key, e) {
         const struct speaker_service *s = e->value;
 
-        if (!service_is_sharer(sp, s))
+        if (!service_is_sharer(sp, s) || part_index(s->key) > 0)
             continue;
         all = array_grow(all, &cap, count + 1, sizeof(*all));
-        all[count++] = read_service(sp, s, kept, a);
+        all[count] = read_service(sp, s, kept, a);
+        room += all[count++].addr_count;
     }
     if (count > 0)
         decide_sharing(&sp->config.world, all, count, kept);
-    shares = arena_calloc(kept, count, sizeof(*shares));
+    shares = arena_calloc(kept, room, sizeof(*shares));
+    share_count = balancers_update(sp, all, count, shares, a);
     for (size_t i = 0; i < count; i++) {
         const struct sharer *s = all[i].sharing != NULL ? add_sharer(sp, &all[i], before, a) : NULL;
-        const struct speaker_service *service =
-            s != NULL ? map_find_str(&sp->services.by_key, s->key) : NULL;
 
-        if (service != NULL && service->record->is_local)
-            shares[share_count++] = share_of(s, service->record, kept, a);
+        if (s != NULL && decide_is_local(&all[i]))
+            shares[share_count++] = share_of(s, &all[i].service->service, kept);
     }
     relay_set_shares(announcer_relay(sp->announcer), (struct relay_shares){shares, share_count});
 }
 
 bool service_is_sharer(const struct speaker *sp, const struct speaker_service *s)
 {
-    return s->record != NULL && s->record->shares_any_backends &&
+    return s->record != NULL && service_record_is_steered(s->record) &&
            service_record_has_class(s->record, sp->options->lb_class);
 }
 
@@ -257,7 +274,8 @@ void sharers_update(struct speaker *sp)
     arena_free(old);
     if (mono_is_set(sp->sharers.switch_at))
         timer_at(&sp->sharers.switching, sp->sharers.switch_at);
-    if (sp->sharers.by_key.count > 0 && !timer_is_pending(&sp->sharers.look))
+    if (sp->sharers.by_key.count + sp->sharers.balancers.count > 0 &&
+        !timer_is_pending(&sp->sharers.look))
         timer_in(&sp->sharers.look, LOOK_NS);
 }
 
@@ -274,5 +292,6 @@ void sharers_done(struct speaker *sp)
     relay_set_shares(sp->announcer != NULL ? announcer_relay(sp->announcer) : NULL,
                      (struct relay_shares){0});
     map_done(&sp->sharers.by_key);
+    map_done(&sp->sharers.balancers);
     arena_free(sp->sharers.arena);
 }

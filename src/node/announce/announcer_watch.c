@@ -3,10 +3,10 @@
 #include "announce/announcer_int.h"
 #include "base/text.h"
 
-/* A move would not help a shared IP, because the new node would steer the port to the old one. */
+/* A move would not help a steered port, because the new node would steer it to the old one. */
 static bool moves_by_port(const struct node_verdict *verdict)
 {
-    return verdict->service.sharing == NULL &&
+    return verdict->service.sharing == NULL && !verdict->service.is_balanced &&
            decide_moves_by_port(&verdict->service.service->meta, verdict->pool);
 }
 

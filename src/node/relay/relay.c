@@ -218,6 +218,15 @@ static bool refresh_links(struct relay *r)
     return has_changed;
 }
 
+/* A bucket may have come to this node, whose closed entries would hide the open connections. */
+static void sweep_balanced(struct relay *r)
+{
+    for (size_t i = 0; i < r->shares.count; i++) {
+        if (r->shares.items[i].self != NULL)
+            closed_flows_add(&r->closed, r->shares.items[i].ips, r->shares.items[i].ip_count);
+    }
+}
+
 static void begin_round(void *arg)
 {
     CLEANUP(ip_list_done) struct ip_list withdrawn = {0};
@@ -244,11 +253,14 @@ static void begin_round(void *arg)
     }
     for (size_t i = 0; i < r->links.count; i++) {
         CLEANUP(wr_done) struct wr request = wr_growing();
+        const uint64_t shares_hash = r->links.items[i]->shares_hash;
 
         r->links.items[i]->round.withdrawn = withdrawn;
         relay_link_begin_round(r->links.items[i], now, r->addresses.items, r->addresses.count,
                                &request);
         r->links.items[i]->round.withdrawn = (struct ip_list){0};
+        if (r->links.items[i]->shares_hash != shares_hash)
+            sweep_balanced(r);
         if (r->links.items[i]->is_running)
             rules_channel_ask(r->channel, &request, on_reply, r);
     }
@@ -413,7 +425,7 @@ bool relay_is_answering(const struct relay *r, const char *node)
         struct relay_link *l = r->links.items[i];
         const struct relay_peer *p = relay_fsm_find(&l->fsm, node);
 
-        if (p != NULL && l->has_table && l->has_gossip && relay_peer_only_seems_dead(p))
+        if (p != NULL && l->has_table && l->fsm.has_gossip && relay_peer_only_seems_dead(p))
             return true;
     }
     return false;

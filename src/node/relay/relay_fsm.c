@@ -269,6 +269,12 @@ bool relay_peer_has_failed(const struct relay_peer *p)
     return p->silent_ns >= GIVE_UP_NS;
 }
 
+bool relay_peer_takes_new(const struct relay_fsm *f, const struct relay_peer *p)
+{
+    return p->member != RELAY_MEMBER_DEAD && !p->shuts_down &&
+           (f->has_gossip || !relay_peer_has_failed(p));
+}
+
 bool relay_peer_only_seems_dead(const struct relay_peer *p)
 {
     return p->member == RELAY_MEMBER_DEAD && p->silent_ns < SUSPECT_NS &&

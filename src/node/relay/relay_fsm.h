@@ -70,6 +70,7 @@ struct relay_fsm {
     struct mono routine_sent;
     struct mono hold_until;  /* a node with connections may be missing from the verified peers */
     struct mono reset_until; /* relay_fsm_reset_ms */
+    bool has_gossip;         /* the interface has the node's gossip address, of any family */
     enum relay_contact contact;
     struct relay_traffic traffic; /* at the last round */
     uint64_t lost_searches;       /* the highest number so far */
@@ -97,6 +98,9 @@ bool relay_fsm_is_hurried(const struct relay_fsm *f, struct mono now); /* RELAY_
 struct relay_peer *relay_fsm_find(struct relay_fsm *f, const char *node); /* or NULL */
 bool relay_peer_has_failed(const struct relay_peer *p);                   /* several tests */
 bool relay_peer_only_seems_dead(const struct relay_peer *p);              /* relay_is_answering */
+/* Whether a verified peer should get new connections. A full link loses most tests, so they do not
+ * count if the gossip uses this link. Otherwise, a few may fail. */
+bool relay_peer_takes_new(const struct relay_fsm *f, const struct relay_peer *p);
 /* Whether no recent hello shows that the peer's speaker still renews its rules. */
 bool relay_peer_is_unheard(const struct relay_peer *p, struct mono now);
 /* Whether the peer has a new speaker that does not forward, such as MetalLB's. The rules of its

@@ -69,7 +69,7 @@ bool relay_link_refresh(struct relay_link *l, const struct interfaces *all, stru
     interfaces_each(all, take_interface, l);
     interfaces_each_host_address(all, take_address, &s);
     l->self.ip = s.found;
-    l->has_gossip = s.has_preferred;
+    l->fsm.has_gossip = s.has_preferred;
     if (relay_host_eq(&before, &l->self) && carrier_ups == l->carrier_ups)
         return false;
     relay_fsm_on_link(&l->fsm);
@@ -156,7 +156,7 @@ bool relay_link_has_work(const struct relay_link *l, struct mono now)
 void relay_link_begin_round(struct relay_link *l, struct mono now, const struct ip *addresses,
                             size_t count, struct wr *request)
 {
-    CLEANUP(xfreep) struct relay_port *ports = NULL;
+    CLEANUP(arena_freep) struct arena *a = NULL;
     struct relay_table *t = &l->round.table;
 
     l->is_running = can_run(l, now);
@@ -169,8 +169,8 @@ void relay_link_begin_round(struct relay_link *l, struct mono now, const struct 
         t->least_mtu = l->least_mtu;
         t->addresses = addresses;
         t->address_count = count;
-        ports = relay_shares_ports(l->shares, &l->fsm, l->family, now, &t->port_count);
-        t->ports = ports;
+        a = arena_new();
+        t->ports = relay_shares_ports(l->shares, &l->fsm, l->family, now, a, &t->port_count);
         l->shares_hash = relay_shares_hash(l->shares, &l->fsm, now);
         l->hold_until = relay_fsm_hold_until(&l->fsm);
         t->hold_ms = relay_fsm_hold_ms(&l->fsm, now);

@@ -15,7 +15,6 @@ struct relay_link {
     uint32_t ifindex; /* 0: it is gone, or not Ethernet */
     uint32_t carrier_ups;
     uint16_t mtu, least_mtu; /* as in struct relay_table */
-    bool has_gossip;         /* the interface has the node's gossip address, of any family */
     struct relay_host self;  /* IP_NONE: it has no address in a subnet */
     struct relay_fsm fsm;
     struct relay_shares shares; /* borrowed */

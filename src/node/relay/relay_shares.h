@@ -1,18 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Chooses the peer to which one link steers each Service on a shared IP. Pure. */
+/* Chooses the peers to which one link steers each shared or balanced Service. Pure. */
 #pragma once
 
+#include "base/mem.h"
 #include "model/object.h"
 #include "netfilter/relay_table.h"
 #include "relay/relay_fsm.h"
 
-/* A Service with the policy Local that shares its IPs (decide/decide_sharing.h). */
+/* A Service with the policy Local that shares its IPs (decide/decide_sharing.h), or is balanced
+ * (decide/decide_balance.h). */
 struct relay_share {
     const struct ip *ips;
     size_t ip_count;
     const struct relay_port *ports; /* only `protocol` and `port` are set */
     size_t port_count;
-    struct string_list nodes; /* decide_steering */
+    struct string_list nodes; /* decide_steering, or those of struct balance_targets */
+    const char *self;         /* our node if the Service is balanced; NULL: it has one target */
+    const uint32_t *pods;
+    const bool *is_fit;
 };
 
 struct relay_shares {
@@ -24,8 +29,9 @@ struct relay_shares {
 struct relay_target relay_target_of(const struct relay_fsm *f, const struct relay_order *order,
                                     const struct string_list *nodes, struct mono now);
 
-/* The ports of one family with their targets. The caller frees them. */
+/* The ports of one family with their targets. They live in the arena. */
 struct relay_port *relay_shares_ports(struct relay_shares all, const struct relay_fsm *f,
-                                      enum ip_family family, struct mono now, size_t *ret_count);
+                                      enum ip_family family, struct mono now, struct arena *a,
+                                      size_t *ret_count);
 /* Changes whenever those ports do. */
 uint64_t relay_shares_hash(struct relay_shares all, const struct relay_fsm *f, struct mono now);

@@ -142,6 +142,8 @@ struct decide_service {
     const char *home;  /* planned home node, not yet in the annotation; may be NULL */
     bool is_held_back; /* plan/plan.c: it shares its address with a Service that does not yield */
     const struct sharing *sharing; /* decide_sharing.h; NULL: the ordinary election applies */
+    bool is_balanced;              /* decide_balance.h */
+    const char *unbalanced;        /* why not, if the Service asks for it; otherwise NULL */
 };
 
 /* True for externalTrafficPolicy Local; any other value means Cluster. */

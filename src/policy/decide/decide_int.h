@@ -36,6 +36,8 @@ bool decide_wants_home(const struct decide_service *s, const struct l2_verdict *
 bool decide_all_are_ours(const struct decide_world *w, enum l2_rules rules);
 
 bool decide_has_address(const struct decide_service *s);
+int decide_age_cmp(const struct decide_service *x,
+                   const struct decide_service *y); /* older first */
 
 /* The node has the exclude label, and --ignore-exclude-lb is not set. */
 bool decide_is_excluded(const struct decide_world *w, size_t node);
@@ -92,6 +94,9 @@ struct ip decide_foreign_address(const struct decide_world *w, const struct deci
  * announce them; -1: use the Service's own home. */
 void decide_l2_one(const struct decide_world *w, const struct decide_service *s, int home,
                    struct arena *a, struct l2_verdict *ret);
+/* The nodes for which decide_l2_fitness is L2_FIT; none if no node is eligible. */
+struct bitset decide_l2_fit_nodes(const struct decide_world *w, const struct decide_service *s,
+                                  const struct l2_verdict *v, struct arena *a);
 /* Whether any advertisement of the verdict selects the node, and the node's total score. */
 bool decide_l2_selects(const struct l2_verdict *v, size_t node);
 int64_t decide_l2_score(const struct l2_verdict *v, size_t node);

@@ -799,11 +799,9 @@ enum l2_reason decide_l2_reason(const struct decide_world *w, const struct decid
     return reason == L2_OK && v->awaits_interface ? L2_NO_INTERFACE : reason;
 }
 
-enum l2_fitness decide_l2_fitness(const struct decide_world *w, const struct decide_service *s,
-                                  const struct l2_verdict *v, size_t node)
+static enum l2_fitness fitness_of(struct l2_question q, size_t node)
 {
-    CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct l2_question q = question_of(w, s, v, a);
+    const struct l2_verdict *v = q.v;
     struct l2_candidate c;
 
     q.any_address = v->any_address;
@@ -811,11 +809,32 @@ enum l2_fitness decide_l2_fitness(const struct decide_world *w, const struct dec
     c = candidate_of(&q, node);
     if (c.reason != L2_OK && c.reason != L2_UNREACHABLE)
         return c.reason == L2_NO_LOCAL_ENDPOINT ? L2_WITHOUT_ENDPOINT : L2_BARRED;
-    if (w->nodes[node].is_returning && !v->has_returning)
+    if (q.w->nodes[node].is_returning && !v->has_returning)
         return L2_RETURNING;
     if (c.reason == L2_UNREACHABLE || (v->has_yielded && !bitset_has(&q.endpoints.ready, node)))
         return L2_LAST_RESORT;
     return l2_equally_fit(&c, &v->candidates[0]) ? L2_FIT : L2_LAST_RESORT;
+}
+
+enum l2_fitness decide_l2_fitness(const struct decide_world *w, const struct decide_service *s,
+                                  const struct l2_verdict *v, size_t node)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+
+    return fitness_of(question_of(w, s, v, a), node);
+}
+
+struct bitset decide_l2_fit_nodes(const struct decide_world *w, const struct decide_service *s,
+                                  const struct l2_verdict *v, struct arena *a)
+{
+    const struct l2_question q = question_of(w, s, v, a);
+    struct bitset fit = bitset_new(a, w->cfg->nodes.count);
+
+    for (size_t i = 0; v->eligible_count > 0 && i < fit.size; i++) {
+        if (fitness_of(q, i) == L2_FIT)
+            bitset_add(&fit, i);
+    }
+    return fit;
 }
 
 static bool is_elected(const struct l2_verdict *v, size_t node)

@@ -44,6 +44,7 @@ struct announce_question {
     const struct object *service;     /* NULL: deleted */
     struct object_list slices;
     const struct sharing *sharing;         /* as in struct decide_service */
+    bool is_balanced;                      /* likewise */
     bool drain_delay_over, others_unknown; /* see struct drain_question */
     bool are_asked;                        /* addresses are probed: --probe-interval is not 0 */
 };

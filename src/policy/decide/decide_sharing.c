@@ -17,15 +17,19 @@ struct member {
     size_t size, locals, weighed; /* these three count only in the member that stands for it */
 };
 
-static int older_first(const void *x, const void *y)
+int decide_age_cmp(const struct decide_service *x, const struct decide_service *y)
 {
-    const struct meta *a = &((const struct member *)x)->service->service->meta;
-    const struct meta *b = &((const struct member *)y)->service->service->meta;
+    const struct meta *a = &x->service->meta, *b = &y->service->meta;
     const int c = strcmp(a->namespace, b->namespace);
 
     if (a->created_ns != b->created_ns)
         return a->created_ns < b->created_ns ? -1 : 1;
     return c != 0 ? c : strcmp(a->name, b->name);
+}
+
+static int older_first(const void *x, const void *y)
+{
+    return decide_age_cmp(((const struct member *)x)->service, ((const struct member *)y)->service);
 }
 
 static struct member *root_of(struct member *m)

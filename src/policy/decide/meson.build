@@ -2,6 +2,7 @@ lib_decide = static_library('decide',
   files(
     'decide_advice.c',
     'decide_asker.c',
+    'decide_balance.c',
     'decide_bgp.c',
     'decide_endpoints.c',
     'decide_facts.c',

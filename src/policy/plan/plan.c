@@ -3,6 +3,7 @@
 
 #include "base/search.h"
 #include "config/config.h"
+#include "decide/decide_balance.h"
 #include "decide/decide_sharing.h"
 #include "ipam/ipam_nodes.h"
 #include "ipam/kept_wire.h"
@@ -345,6 +346,7 @@ static void decide_all(struct plan *p, bool may_steer)
 {
     take_addresses(p);
     decide_sharing(&p->world, p->services, p->count, p->arena);
+    decide_balancing(&p->world, p->services, p->count, may_steer, p->arena);
     for (size_t i = 0; may_steer && i < p->count; i++) {
         if (p->services[i].sharing != NULL)
             find_steering(p, &p->services[i]);
@@ -542,6 +544,8 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
     for (size_t i = 0; i < p->count; i++) {
         if (p->services[i].addr_count > 0)
             warn_about_service(p, i);
+        if (p->services[i].unbalanced != NULL)
+            fault_add(&p->warnings, p->services[i].service, "%s", p->services[i].unbalanced);
     }
     return p;
 }

@@ -19,7 +19,6 @@
 #include <stdio.h>
 
 #define FROZEN_SET "frozen"
-enum { TCP_SYN = 2 };
 
 static const enum ip_family families[] = {IP_V4, IP_V6};
 

@@ -103,6 +103,7 @@ static const struct field *field_of(char letter, enum ip_family family)
     static const struct field all[] = {
         {'a', IP_V4, 7, 4},    {'a', IP_V6, 8, 16},   {'e', IP_NONE, 9, MAC_LEN},
         {'t', IP_NONE, 12, 1}, {'p', IP_NONE, 13, 2}, {'m', IP_NONE, 19, 4},
+        {'c', IP_NONE, 23, 4},
     };
     size_t i = 0;
 

@@ -38,7 +38,7 @@ void nft_add_base_chain(struct nft_batch *b, const char *name, const char *type,
 
 /*
  * Keys and values have one letter for each field: 'a' is an IP address, 'e' an Ethernet address,
- * 't' a transport protocol, 'p' a port and 'm' a mark.
+ * 't' a transport protocol, 'p' a port, 'm' a mark and 'c' a packet's priority.
  */
 struct nft_set {
     const char *name;

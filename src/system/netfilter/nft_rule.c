@@ -164,17 +164,22 @@ uint32_t nft_load_ct(struct nft_batch *b, uint32_t reg, uint32_t key)
     return reg + 1;
 }
 
-void nft_hash_source(struct nft_batch *b, enum ip_family family, uint32_t modulus, uint32_t seed)
+void nft_hash(struct nft_batch *b, uint32_t end, uint32_t first, uint32_t count, uint32_t seed)
 {
-    nft_load_source(b, NFT_KEY, family);
     nft_open(b, "hash");
     nft_put_u32(b, NFTA_HASH_SREG, NFT_KEY);
     nft_put_u32(b, NFTA_HASH_DREG, NFT_KEY);
-    nft_put_u32(b, NFTA_HASH_LEN, address_len(family));
-    nft_put_u32(b, NFTA_HASH_MODULUS, modulus);
+    nft_put_u32(b, NFTA_HASH_LEN, (end - NFT_KEY) * NFT_REG32_SIZE);
+    nft_put_u32(b, NFTA_HASH_MODULUS, count);
+    nft_put_u32(b, NFTA_HASH_OFFSET, first);
     nft_put_u32(b, NFTA_HASH_SEED, seed);
     nft_put_u32(b, NFTA_HASH_TYPE, NFT_HASH_JENKINS);
     nft_close(b);
+}
+
+void nft_hash_source(struct nft_batch *b, enum ip_family family, uint32_t modulus, uint32_t seed)
+{
+    nft_hash(b, nft_load_source(b, NFT_KEY, family), 0, modulus, seed);
 }
 
 static void put_bitwise(struct nft_batch *b, const void *mask, const void *flip, uint32_t len)
@@ -302,6 +307,11 @@ void nft_if_ct_bits(struct nft_batch *b, uint32_t key, uint32_t mask, uint32_t v
 void nft_store_meta(struct nft_batch *b, uint32_t key)
 {
     put_meta(b, key, NFTA_META_SREG, NFT_KEY);
+}
+
+void nft_store_result(struct nft_batch *b, uint32_t meta_key)
+{
+    put_meta(b, meta_key, NFTA_META_SREG, NFT_RESULT);
 }
 
 void nft_store_ct(struct nft_batch *b, uint32_t key)

@@ -35,6 +35,9 @@ uint32_t nft_load_original_port(struct nft_batch *b, uint32_t reg);
 uint32_t nft_load_meta(struct nft_batch *b, uint32_t reg, uint32_t key);
 uint32_t nft_load_ct(struct nft_batch *b, uint32_t reg, uint32_t key);
 
+/* Loads one of `count` numbers from `first` on. It depends only on the seed and the registers
+ * before `end`. The kernel scales the hash to that range, so a smaller range merges neighbors. */
+void nft_hash(struct nft_batch *b, uint32_t end, uint32_t first, uint32_t count, uint32_t seed);
 /* Loads a number below `modulus` that depends only on the source address and the seed. */
 void nft_hash_source(struct nft_batch *b, enum ip_family family, uint32_t modulus, uint32_t seed);
 /* The register becomes (register & mask) ^ flip. */
@@ -59,6 +62,7 @@ void nft_if_ct_any(struct nft_batch *b, uint32_t key, uint32_t bits);
 void nft_if_ct_bits(struct nft_batch *b, uint32_t key, uint32_t mask, uint32_t value);
 
 void nft_store_meta(struct nft_batch *b, uint32_t key);
+void nft_store_result(struct nft_batch *b, uint32_t meta_key); /* of nft_if_in_map */
 void nft_store_ct(struct nft_batch *b, uint32_t key);
 /* `op` is NFT_DYNSET_OP_ADD, _UPDATE or _DELETE. The rule stops here if the set is full. */
 void nft_change_set(struct nft_batch *b, uint32_t op, const char *set);

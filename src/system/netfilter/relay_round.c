@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "net/tcp.h"
 #include "netfilter/node_proxy.h"
+#include "netfilter/relay_balancing.h"
 #include "netfilter/relay_rule.h"
 #include "netfilter/relay_steering.h"
 
@@ -82,16 +83,30 @@ static void on_target(void *arg, struct rd key)
     relay_steering_keep(arg, key);
 }
 
+static void on_bucket(void *arg, struct rd key, struct rd value)
+{
+    relay_balancing_keep(arg, key, value);
+}
+
+static void on_buckets(void *arg, const struct nlmsghdr *nlh)
+{
+    relay_map_read(nft_attributes(nlh), on_bucket, arg);
+}
+
+/* It also sorts the ports. */
 static void keep_targets(struct mnl_socket *nl, struct relay_table *t)
 {
     size_t i = 0;
 
+    if (t->port_count > 1)
+        qsort(t->ports, t->port_count, sizeof(*t->ports), relay_port_cmp);
     while (i < t->port_count && !t->ports[i].target.keeps)
         i++;
     if (i == t->port_count)
         return;
-    qsort(t->ports, t->port_count, sizeof(*t->ports), relay_port_cmp);
     (void)read_set(nl, t, RELAY_TARGET_SET, on_keys, &(struct key_walk){on_target, t});
+    if (relay_has_balancing(t))
+        (void)read_set(nl, t, RELAY_BUCKET_MAP, on_buckets, t);
 }
 
 static void on_used(void *arg, struct rd key)

@@ -72,6 +72,12 @@ void relay_count_in(struct nft_batch *b, const char *counter)
     nft_close(b);
 }
 
+void relay_note_moved(struct nft_batch *b, const struct relay_table *t)
+{
+    nft_load_destination(b, NFT_KEY, t->family);
+    nft_change_set(b, NFT_DYNSET_OP_UPDATE, RELAY_MOVED_SET);
+}
+
 /* Writes NFT_KEY into the packet. Some network cards discard a frame with a wrong checksum. */
 static void store(struct nft_batch *b, uint32_t base, uint32_t offset, uint32_t len)
 {

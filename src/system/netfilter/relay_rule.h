@@ -6,6 +6,7 @@
 #include "netfilter/relay_table.h"
 
 enum relay_mac { RELAY_RECEIVER = 0, RELAY_SENDER = MAC_LEN }; /* offsets in the Ethernet header */
+enum { TCP_FIN = 1, TCP_SYN = 2, TCP_RST = 4, TCP_ACK = 16 };
 
 void relay_load_mac(struct nft_batch *b, enum relay_mac which);
 void relay_if_from(struct nft_batch *b, const struct relay_host *peer);
@@ -17,6 +18,7 @@ void relay_if_ttl(struct nft_batch *b, uint32_t op, uint8_t ttl);
 void relay_if_flags(struct nft_batch *b, uint8_t mask, uint8_t value);
 
 void relay_count_in(struct nft_batch *b, const char *counter);
+void relay_note_moved(struct nft_batch *b, const struct relay_table *t); /* RELAY_MOVED_SET */
 void relay_set_ttl(struct nft_batch *b, uint8_t ttl);
 /* Leaves the TCP checksum wrong, so the packet must be dropped. */
 void relay_set_destination(struct nft_batch *b, struct ip ip);

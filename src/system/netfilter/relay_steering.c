@@ -49,8 +49,10 @@ void relay_steering_put_sets(struct nft_batch *b, const struct relay_table *t)
         nft_add_set(b, &sets[i], t->family);
         nft_delete_element(b, sets[i].name, NULL);
     }
-    for (size_t i = 0; i < t->port_count; i++)
-        put_port(b, t, &t->ports[i]);
+    for (size_t i = 0; i < t->port_count; i++) {
+        if (t->ports[i].buckets == NULL)
+            put_port(b, t, &t->ports[i]);
+    }
 }
 
 int relay_port_cmp(const void *a, const void *b)

@@ -6,12 +6,13 @@
  * elements of @addresses have expired.
  *
  * The output of `nft list ruleset` must load again, even early in a boot. So interfaces appear only
- * as strings, and there are no maps: nft 1.0.6 aborts on a map whose key is an IPv6 flow.
+ * as strings, and flows are in sets: nft 1.0.6 aborts on a map whose key is an IPv6 flow.
  */
 #include "netfilter/relay_table.h"
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "netfilter/relay_balancing.h"
 #include "netfilter/relay_datagrams.h"
 #include "netfilter/relay_rule.h"
 #include "netfilter/relay_steering.h"
@@ -33,10 +34,6 @@ enum {
     TEST_LEASE_MS = RELAY_LEASE_MS - 10000, /* peers must stop asking before the rules expire */
     ASKS_PER_SECOND = 20000,
     GUESS_BURST = 5 * ASKS_PER_SECOND,
-    TCP_FIN = 1,
-    TCP_SYN = 2,
-    TCP_RST = 4,
-    TCP_ACK = 16,
 };
 
 struct relay_name relay_table_name(const char *owner, const char *interface)
@@ -59,12 +56,6 @@ static void drop_counted(struct nft_batch *b)
 {
     count(b, RELAY_DROPPED);
     nft_verdict(b, NF_DROP);
-}
-
-static void note_moved(struct nft_batch *b, const struct relay_table *t)
-{
-    nft_load_destination(b, NFT_KEY, t->family);
-    nft_change_set(b, NFT_DYNSET_OP_UPDATE, RELAY_MOVED_SET);
 }
 
 /* Loads a key of @likely. Like relay_load_flow_at, it changes the mark. */
@@ -181,11 +172,32 @@ static void put_arriving(struct nft_batch *b, const struct relay_table *t)
         relay_steer(b, t, RELAY_TTL_DONE);
     }
 
+    if (relay_has_balancing(t)) {
+        relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
+        relay_if_flags(b, TCP_SYN | TCP_ACK, TCP_SYN);
+        relay_if_balanced(b, t);
+        nft_go(b, NFT_GOTO, RELAY_BALANCE_SYN_CHAIN);
+    }
+
     /* IPv4's "destination unreachable"; IPv6's, and its "packet too big". */
     nft_if_protocol(b, is_v4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);
     nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_TRANSPORT_HEADER, 0, 1);
     nft_if(b, is_v4 ? NFT_CMP_EQ : NFT_CMP_LTE, &(uint8_t){is_v4 ? 3 : 2}, 1);
     nft_go(b, NFT_GOTO, "classify");
+}
+
+/* Runs after destination NAT. Our proxy has no Pod for this SYN yet, or no longer. It returns to
+ * the sender with a TTL below RELAY_TTL_DONE, so a Pod there takes it, and it cannot loop. */
+static void put_unserved(struct nft_batch *b, const struct relay_table *t)
+{
+    relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_DONE);
+    relay_if_flags(b, TCP_SYN | TCP_ACK, TCP_SYN);
+    relay_if_balanced(b, t);
+    nft_load_meta(b, NFT_KEY, NFT_META_IIFNAME);
+    nft_if_equal(b, t->interface, IFNAMSIZ);
+    relay_load_mac(b, RELAY_SENDER);
+    nft_if_in(b, "peers");
+    nft_go(b, NFT_GOTO, "bounce");
 }
 
 static void put_classify(struct nft_batch *b, const struct relay_table *t)
@@ -207,6 +219,13 @@ static void put_classify(struct nft_batch *b, const struct relay_table *t)
         relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_DIRECT);
         relay_if_shared(b, t);
         relay_finish(b);
+    }
+
+    if (relay_has_balancing(t)) {
+        nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
+        relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_DIRECT);
+        relay_if_balanced(b, t);
+        nft_go(b, NFT_GOTO, RELAY_BALANCE_KNOWN_CHAIN);
     }
 
     nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
@@ -232,7 +251,8 @@ static void put_classify(struct nft_batch *b, const struct relay_table *t)
     if (t->adopts_connections) {
         nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
         relay_if_flags(b, TCP_FIN | TCP_RST | TCP_ACK, TCP_ACK);
-        note_moved(b, t); /* the entry may be that of a closed connection with the same ports */
+        relay_note_moved(b,
+                         t); /* the entry may be that of a closed connection with the same ports */
         nft_verdict(b, NF_DROP);
     }
 
@@ -283,6 +303,10 @@ static void put_stray(struct nft_batch *b, const struct relay_table *t)
     }
     if (relay_has_steering(t))
         relay_steer(b, t, RELAY_TTL_DIRECT);
+    if (relay_has_balancing(t)) {
+        relay_if_balanced(b, t);
+        nft_go(b, NFT_JUMP, RELAY_BALANCE_CHAIN);
+    }
     if (t->peers.asked > 0)
         relay_say(b, RELAY_TTL_DIRECT);
     nft_go(b, NFT_GOTO, "guess");
@@ -408,11 +432,11 @@ static void put_deliver(struct nft_batch *b, const struct relay_table *t)
 
     for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
         relay_if_flags(b, ends[i], ends[i]);
-        note_moved(b, t);
+        relay_note_moved(b, t);
         nft_end(b);
     }
     relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_ASK);
-    note_moved(b, t);
+    relay_note_moved(b, t);
     nft_end(b);
 
     relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_ASK);
@@ -504,6 +528,8 @@ static void put_sets(struct nft_batch *b, const struct relay_table *t)
         put_element(b, "after_loss", &(uint8_t){IPPROTO_TCP}, 1, t->reset_ms);
     if (relay_has_steering(t))
         relay_steering_put_sets(b, t);
+    if (relay_has_balancing(t))
+        relay_balancing_put_sets(b, t);
 }
 
 /* --- the table --- */
@@ -538,6 +564,8 @@ static void fill(struct nft_batch *b, const void *arg)
     put_sets(b, t);
     if (relay_has_steering(t))
         relay_steering_put_chain(b, t);
+    if (relay_has_balancing(t))
+        relay_balancing_put_chains(b, t);
     relay_put_chains(b, t, chains, ARRAY_SIZE(chains));
     if (has_udp(t)) {
         relay_datagrams_put(b, t);
@@ -546,6 +574,10 @@ static void fill(struct nft_batch *b, const void *arg)
     }
     nft_add_base_chain(b, "arriving", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_MANGLE - 5);
     put_arriving(b, t);
+    if (relay_has_balancing(t)) {
+        nft_add_base_chain(b, "unserved", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_NAT_DST + 1);
+        put_unserved(b, t);
+    }
     if (t->has_ipvs) {
         add_ipvs_chain(b, t, "before_ipvs", NF_IP_PRI_NAT_DST - 1);
         add_ipvs_chain(b, t, "after_ipvs", NF_IP_PRI_NAT_DST + 3);
@@ -597,6 +629,7 @@ uint64_t relay_table_hash(const struct relay_table *t)
                                 (uint8_t)t->peers.awaited,
                                 t->forwards_udp,
                                 relay_has_steering(t),
+                                relay_has_balancing(t),
                                 t->mtu,
                                 t->least_mtu};
     uint64_t hash = hash_bytes(hash_bytes(HASH_START, (const uint8_t *)numbers, sizeof(numbers)),

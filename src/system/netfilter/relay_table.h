@@ -35,18 +35,24 @@ struct relay_name {
 struct relay_name relay_table_name(const char *owner, const char *interface);
 
 enum { RELAY_NO_PEER = UINT8_MAX };
+enum { RELAY_BUCKETS = 1024 }; /* rounding changes a share of 2 % by less than a twentieth */
+/* So many consecutive buckets need only one element in the kernel if they have the same target. */
+enum { RELAY_BLOCK = 4, RELAY_BLOCKS = RELAY_BUCKETS / RELAY_BLOCK };
 
 struct relay_target {
     uint8_t peer; /* an index below `awaited` in struct relay_order, or RELAY_NO_PEER */
     bool keeps;   /* the target that the kernel already has takes precedence */
 };
 
-/* A port on a shared IP (relay_steering.h). */
+/* A steered port (relay_steering.h). It has one target on a shared IP, and several if balanced. */
 struct relay_port {
     struct ip ip;
     uint16_t port;
     uint8_t protocol;
     struct relay_target target;
+    /* NULL, or RELAY_BUCKETS values that replace `target.peer`. Each is below `awaited` in
+     * struct relay_order, or RELAY_NO_PEER. */
+    uint8_t *buckets;
 };
 
 struct relay_table {

@@ -123,6 +123,16 @@ void relay_keys_read(struct rd r, void (*fn)(void *arg, struct rd key), void *ar
         fn(arg, key_of(&element));
 }
 
+void relay_map_read(struct rd r, void (*fn)(void *arg, struct rd key, struct rd value), void *arg)
+{
+    struct rd list = attribute_find(r, NFTA_SET_ELEM_LIST_ELEMENTS);
+    struct attribute element;
+
+    while (attribute_next(&list, &element))
+        fn(arg, key_of(&element),
+           attribute_find(attribute_find(element.value, NFTA_SET_ELEM_DATA), NFTA_DATA_VALUE));
+}
+
 /* Each field of a key is padded to four bytes. A mark is in the byte order of the host. */
 bool relay_flow_read(struct relay_flow *ret, struct rd key, enum ip_family family)
 {

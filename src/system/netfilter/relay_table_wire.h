@@ -94,6 +94,7 @@ bool relay_has_echo(const struct relay_echo *echoes, size_t count, const struct 
 
 /* Calls `fn` with the key of each element in the attributes of NFT_MSG_NEWSETELEM. */
 void relay_keys_read(struct rd r, void (*fn)(void *arg, struct rd key), void *arg);
+void relay_map_read(struct rd r, void (*fn)(void *arg, struct rd key, struct rd value), void *arg);
 bool relay_flow_read(struct relay_flow *ret, struct rd key, enum ip_family family);
 
 /* Both read the attributes of a netlink message. NFT_MSG_NEWSETELEM: returns the number of valid

@@ -173,7 +173,20 @@ static void write_ports(struct wr *w, const struct relay_table *t)
         wr_u8(w, t->ports[i].protocol);
         wr_u8(w, t->ports[i].target.peer);
         wr_u8(w, t->ports[i].target.keeps);
+        wr_u8(w, t->ports[i].buckets != NULL);
+        if (t->ports[i].buckets != NULL)
+            wr_bytes(w, t->ports[i].buckets, RELAY_BUCKETS);
     }
+}
+
+static uint8_t *read_buckets(struct rd *r, const struct relay_order *peers, struct arena *a)
+{
+    uint8_t *buckets = arena_alloc(a, RELAY_BUCKETS);
+
+    rd_copy(r, buckets, RELAY_BUCKETS);
+    for (size_t i = 0; i < RELAY_BUCKETS; i++)
+        require(r, buckets[i] < peers->awaited || buckets[i] == RELAY_NO_PEER);
+    return buckets;
 }
 
 static void read_ports(struct relay_table *t, struct rd *r, struct arena *a)
@@ -191,6 +204,8 @@ static void read_ports(struct relay_table *t, struct rd *r, struct arena *a)
         p->target.peer = rd_u8(r);
         require(r, p->target.peer < t->peers.awaited || p->target.peer == RELAY_NO_PEER);
         p->target.keeps = read_bool(r);
+        p->buckets = read_bool(r) ? read_buckets(r, &t->peers, a) : NULL;
+        require(r, p->buckets == NULL || p->protocol == IPPROTO_TCP);
     }
 }
 

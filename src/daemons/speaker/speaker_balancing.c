@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Finds the targets of the Services with ANNOTATION_BALANCE (decide/decide_balance.h). Every node
+ * steers them, so that its rules are ready when it takes an IP over. One node reports a Service
+ * that cannot be balanced.
+ */
+#include "base/log.h"
+#include "decide/decide_balance.h"
+#include "relay/relay.h"
+#include "speaker/speaker_int.h"
+
+/* --- reports --- */
+
+/* Sets *ret_target if the obstacle does not concern all other nodes. */
+static const char *find_obstacle(const struct speaker *sp, const struct balancer *b,
+                                 const char **ret_target)
+{
+    const struct relay *relay = announcer_relay(sp->announcer);
+    const char *obstacle = NULL;
+
+    if (relay == NULL)
+        return SPEAKER_NO_FORWARDING;
+    if (b->others.count > 0)
+        obstacle = relay_steering_obstacle(relay, b->ips, b->ip_count, &b->others);
+    for (size_t i = 0; obstacle == NULL && i < b->others.count; i++) {
+        obstacle = relay_steering_obstacle(relay, b->ips, b->ip_count,
+                                           &(struct string_list){&b->others.items[i], 1});
+        *ret_target = obstacle != NULL ? b->others.items[i] : NULL;
+    }
+    return obstacle;
+}
+
+static void look_at(struct speaker *sp, struct balancer *b, const struct speaker_service *service)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const bool reports = b->is_reporter || announced_by(&service->announced, ANNOUNCE_LAYER2);
+    const char *target = NULL, *was = b->obstacle;
+    const char *obstacle = reports && b->is_balanced ? find_obstacle(sp, b, &target) : NULL;
+    const char *text = obstacle != NULL
+                           ? decide_unbalanced_text(sp->options->node, target, obstacle, a)
+                           : b->unbalanced;
+
+    b->failed_looks = reports && text != NULL ? b->failed_looks + 1 : 0;
+    b->obstacle = b->failed_looks >= LOOKS_BEFORE_REPORT && target == NULL ? obstacle : NULL;
+    if (b->obstacle != was)
+        findings_changed(sp, true);
+    if (b->failed_looks != LOOKS_BEFORE_REPORT || text == NULL)
+        return;
+    log_warn("cannot balance a Service", F_S("event", "notBalanced"), F_S("service", b->key),
+             F_S("reason", text));
+    kube_event(sp->cluster.events, service_object(service, a), KUBE_EVENT_WARNING, "notBalanced",
+               "%s", text);
+}
+
+void balancers_look(struct speaker *sp)
+{
+    MAP_EACH (&sp->sharers.balancers, e) {
+        struct balancer *b = e->value;
+        const struct speaker_service *service = map_find_str(&sp->services.by_key, b->key);
+
+        if (service != NULL && service->record != NULL)
+            look_at(sp, b, service);
+    }
+}
+
+/* --- targets --- */
+
+static bool is_first_live_node(const struct speaker *sp)
+{
+    for (size_t i = 0; i < sp->config.cfg->nodes.count; i++) {
+        if (sp->config.nodes[i].liveness == NODE_ALIVE)
+            return str_eq(sp->config.cfg->nodes.items[i], sp->options->node);
+    }
+    return false;
+}
+
+static struct relay_share share_of(const struct speaker *sp, const struct decide_service *d,
+                                   const struct ip *ip, const struct balance_targets *t)
+{
+    struct arena *kept = sp->sharers.arena;
+    struct relay_share s = sharer_ports(&d->service->service, kept);
+
+    s.ips = ip;
+    s.ip_count = 1;
+    s.nodes = sharer_copy_names(t->nodes, kept);
+    s.pods = arena_memdup(kept, t->pods, t->nodes.count * sizeof(*t->pods));
+    s.is_fit = arena_memdup(kept, t->is_fit, t->nodes.count * sizeof(*t->is_fit));
+    s.self = sp->options->node;
+    return s;
+}
+
+static struct string_list others_of(const struct relay_share *s, struct arena *a)
+{
+    struct string_list others = {arena_calloc(a, s->nodes.count, sizeof(char *)), 0};
+
+    for (size_t i = 0; i < s->nodes.count; i++) {
+        if (s->is_fit[i] && !str_eq(s->nodes.items[i], s->self))
+            others.items[others.count++] = s->nodes.items[i];
+    }
+    return others;
+}
+
+/* Returns the number of shares that it has written, one for each IP of a balanced Service. */
+static size_t add_balancer(struct speaker *sp, const struct decide_service *d,
+                           const struct map *before, struct relay_share *ret, struct arena *a)
+{
+    struct arena *kept = sp->sharers.arena;
+    const char *key =
+        arena_printf(kept, "%s/%s", d->service->meta.namespace, d->service->meta.name);
+    const struct balancer *old = map_find_str(before, key);
+    struct balancer *b = arena_alloc(kept, sizeof(*b));
+    struct l2_verdict l2;
+
+    decide_l2(&sp->config.world, d, a, &l2);
+    *b = (struct balancer){.key = key,
+                           .ips = d->addrs,
+                           .ip_count = d->addr_count,
+                           .is_balanced = d->is_balanced,
+                           .unbalanced = d->unbalanced,
+                           .is_reporter = l2.adv_count == 0 && is_first_live_node(sp)};
+    if (old != NULL && str_eq(old->unbalanced, b->unbalanced)) {
+        b->failed_looks = old->failed_looks;
+        b->obstacle = old->obstacle;
+    }
+    (void)map_put_str(&sp->sharers.balancers, key, b); /* it is new */
+    if (!d->is_balanced)
+        return 0;
+    for (size_t i = 0; i < d->addr_count; i++) {
+        const struct balance_targets t =
+            decide_balance_targets(&sp->config.world, d, &l2, d->addrs[i].family, a);
+
+        ret[i] = share_of(sp, d, &d->addrs[i], &t);
+    }
+    b->others = others_of(&ret[0], kept);
+    return d->addr_count;
+}
+
+size_t balancers_update(struct speaker *sp, struct decide_service *all, size_t count,
+                        struct relay_share *ret, struct arena *a)
+{
+    CLEANUP(map_done) struct map before = TAKE_STRUCT(sp->sharers.balancers);
+    size_t written = 0;
+
+    decide_balancing(&sp->config.world, all, count, true, sp->sharers.arena);
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].is_balanced || all[i].unbalanced != NULL)
+            written += add_balancer(sp, &all[i], &before, ret + written, a);
+    }
+    return written;
+}
