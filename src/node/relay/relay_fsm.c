@@ -6,6 +6,7 @@
 #define SUSPECT_NS (RELAY_ROUND_NS / 2)
 #define GIVE_UP_NS (7 * RELAY_ROUND_NS / 2)
 #define GIVE_UP_ALIVE_NS (30 * NS_PER_SEC)
+#define SMALL_TEST_NS (10 * NS_PER_SEC)
 #define GIVE_UP_OFF_NS (150 * NS_PER_MS) /* the membership has already probed it for a second */
 #define DOUBT_NS (2 * NS_PER_SEC)        /* on a full link, a peer can seem dead for a moment */
 #define FORGET_NS (RELAY_LEASE_MS * NS_PER_MS)
@@ -245,10 +246,17 @@ void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay
     }
     for (size_t i = f->count; i-- > 0;) {
         struct relay_peer *p = &f->peers[i];
+        bool has_echo;
 
         if (!mono_is_set(p->tested))
             continue;
-        if (relay_has_echo(echoes, count, &p->host, mono_sub(now, p->tested))) {
+        has_echo = relay_has_echo(echoes, count, &p->host, mono_sub(now, p->tested));
+        /* The peer's MTU may still be too small, so it keeps counting as failed. */
+        if (has_echo && p->is_test_small) {
+            p->silent_ns = GIVE_UP_NS;
+            continue;
+        }
+        if (has_echo) {
             p->is_verified = true;
             p->passed = p->tested;
             p->silent_ns = 0;
@@ -396,6 +404,12 @@ static const struct relay_peer *routine_peer(const struct relay_fsm *f, struct m
     return oldest != NULL && mono_sub(now, oldest->tested) >= interval_ns ? oldest : NULL;
 }
 
+/* A full queue can drop every large test for longer than GIVE_UP_ALIVE_NS. */
+static bool needs_small_test(const struct relay_fsm *f, const struct relay_peer *p)
+{
+    return f->balances && p->is_verified && p->silent_ns >= SMALL_TEST_NS;
+}
+
 bool relay_fsm_plan(const struct relay_fsm *f, struct mono now, const struct relay_order *order,
                     uint8_t ret[RELAY_PEERS_MAX])
 {
@@ -410,7 +424,7 @@ bool relay_fsm_plan(const struct relay_fsm *f, struct mono now, const struct rel
         if (k == f->count)
             continue;
         if (is_healthy(p, now) ? p == routine : is_due(p, now))
-            ret[i] |= RELAY_TEST;
+            ret[i] |= needs_small_test(f, p) ? RELAY_TEST | RELAY_SMALL : RELAY_TEST;
         if (p->nudges > 0 && !mono_before(now, p->nudge_at))
             ret[i] |= RELAY_NUDGE;
         if (p->has_stale_flows && i >= order->responsive) /* no guess can bring them back */
@@ -442,6 +456,7 @@ void relay_fsm_on_work(struct relay_fsm *f, const struct relay_order *order, con
             if (is_healthy(p, f->read))
                 note_routine(f, p);
             p->needs_test = false;
+            p->is_test_small = (work[i] & RELAY_SMALL) != 0;
             p->tested = f->read;
         }
         if ((work[i] & RELAY_NUDGE) != 0 && p->nudges > 0) {

@@ -45,6 +45,7 @@ struct relay_peer {
     bool needs_hello;    /* ours goes with a routine test, so both share one neighbor lookup */
 
     bool needs_test;
+    bool is_test_small;         /* the last one was RELAY_SMALL */
     struct mono tested, passed; /* when the last test was sent, and the last one that it returned */
     int64_t silent_ns;          /* how long its tests have failed */
     struct mono hurry_until, used_until;
@@ -71,6 +72,7 @@ struct relay_fsm {
     struct mono hold_until;  /* a node with connections may be missing from the verified peers */
     struct mono reset_until; /* relay_fsm_reset_ms */
     bool has_gossip;         /* the interface has the node's gossip address, of any family */
+    bool balances;           /* a Service is balanced, so the links are expected to be full */
     enum relay_contact contact;
     struct relay_traffic traffic; /* at the last round */
     uint64_t lost_searches;       /* the highest number so far */

@@ -171,6 +171,9 @@ void relay_link_begin_round(struct relay_link *l, struct mono now, const struct 
         t->address_count = count;
         a = arena_new();
         t->ports = relay_shares_ports(l->shares, &l->fsm, l->family, now, a, &t->port_count);
+        l->fsm.balances = false;
+        for (size_t i = 0; i < t->port_count; i++)
+            l->fsm.balances |= t->ports[i].buckets != NULL;
         l->shares_hash = relay_shares_hash(l->shares, &l->fsm, now);
         l->hold_until = relay_fsm_hold_until(&l->fsm);
         t->hold_ms = relay_fsm_hold_ms(&l->fsm, now);

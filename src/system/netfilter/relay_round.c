@@ -282,9 +282,10 @@ static size_t full_size(const char *interface, struct ip peer)
 }
 
 /* A packet that cannot be sent is a failed test. */
-static void send_test(int fd, const struct relay_round *round, const struct relay_host *peer)
+static void send_test(int fd, const struct relay_round *round, const struct relay_host *peer,
+                      bool is_small)
 {
-    const size_t size = full_size(round->table.interface, peer->ip);
+    const size_t size = is_small ? RELAY_TEST_MIN : full_size(round->table.interface, peer->ip);
     CLEANUP(xfreep) uint8_t *bytes = xmalloc(size);
     struct wr w = wr_to(bytes, size);
     struct sockaddr_ll to = {
@@ -375,7 +376,8 @@ int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet
         return 0;
     for (size_t i = 0; i < round->table.peers.count; i++) {
         if ((round->work[i] & RELAY_TEST) != 0)
-            send_test(packet_fd, round, &round->table.peers.hosts[i]);
+            send_test(packet_fd, round, &round->table.peers.hosts[i],
+                      (round->work[i] & RELAY_SMALL) != 0);
     }
     forget_flows(nl, round);
     nudge_clients(nl, round);

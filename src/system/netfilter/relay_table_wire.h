@@ -53,6 +53,7 @@ enum relay_work {
     RELAY_NUDGE = 2,  /* relay_nudge_write, for each flow that was forwarded to it */
     RELAY_USED = 4,   /* packets were forwarded to it just now */
     RELAY_FORGET = 8, /* delete the TCP flows that were learned at it */
+    RELAY_SMALL = 16, /* the test has the least size */
 };
 
 /* Counters of the table that tell when peers must be tested. */

@@ -22,7 +22,8 @@ struct rig {
     struct mono echoed[UINT8_MAX + 1]; /* by letter, as are the next two */
     unsigned tests[UINT8_MAX + 1], nudges[UINT8_MAX + 1];
     struct relay_traffic traffic;
-    int used; /* the peer to which packets are being forwarded */
+    int congested; /* the peer that returns only small tests */
+    int used;      /* the peer to which packets are being forwarded */
 };
 
 static bool hello(struct rig *r, int name, int ip, int mac)
@@ -54,6 +55,8 @@ static void one_round(struct rig *r, int64_t after_ns, const char *peers)
         r->tests[c] += (work[i] & RELAY_TEST) != 0;
         r->nudges[c] += (work[i] & RELAY_NUDGE) != 0;
         if ((work[i] & RELAY_TEST) != 0 && (peers == NULL || strchr(peers, c) != NULL))
+            r->echoed[c] = now;
+        if ((work[i] & RELAY_SMALL) != 0 && c == r->congested)
             r->echoed[c] = now;
         work[i] |= c == r->used ? RELAY_USED : 0;
     }
@@ -172,6 +175,29 @@ static void a_live_peer_may_miss_tests_for_half_a_minute(void **state)
     seconds(r, 10, "bc");
     assert_asked(r, "bca");
     seconds(r, 3, "bc");
+    assert_asked(r, "bc");
+}
+
+static void with_balancing_small_tests_keep_a_peer_on_a_full_link(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_a_silent_peer("bc");
+
+    (void)state;
+    r->fsm.balances = true;
+    r->congested = 'a';
+    seconds(r, 4, "bc");
+    for (int i = 0; i < 100; i++) {
+        seconds(r, 1, "bc");
+        assert_asked(r, "bca");
+        assert_true(relay_peer_has_failed(relay_fsm_find(&r->fsm, "a")));
+    }
+    seconds(r, 3, NULL);
+    assert_asked(r, "abc");
+    r->congested = 0;
+    seconds(r, 33, "bc");
+    assert_asked(r, "bc");
+    r->congested = 'a';
+    seconds(r, 60, "bc");
     assert_asked(r, "bc");
 }
 
@@ -433,6 +459,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_peer_is_asked_last_and_then_not_at_all),
         cmocka_unit_test(a_live_peer_may_miss_tests_for_half_a_minute),
+        cmocka_unit_test(with_balancing_small_tests_keep_a_peer_on_a_full_link),
         cmocka_unit_test(a_live_peer_that_has_lost_the_link_gets_no_extra_time),
         cmocka_unit_test(nothing_waits_for_a_node_that_dies_after_its_speaker_has_left),
         cmocka_unit_test(a_node_that_shuts_down_is_asked_last_until_it_is_back),
