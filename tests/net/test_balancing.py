@@ -248,6 +248,21 @@ def test_a_probe_is_not_steered_back_to_its_node(site):
                 assert site.node_of((client, server)) == OWNER
 
 
+def test_a_hop_test_names_the_targets(idle):
+    def told():
+        return [e["message"] for e in site.api.posted_events if e["reason"] in ("addressDegraded", "addressSilent")]
+    site = idle
+    standby = natural_owner(VIPS[0], [TARGET, THIRD])
+    site.start(flags=(*FLAGS, "--probe-interval=1s"))
+    site.until_active()
+    site.until_used(*NODES)
+    drop(site, "pod-" + (THIRD if standby == TARGET else TARGET), "tcp dport 8080")
+    until(lambda: any("passes on" in text for text in told()), 6 * PATIENCE, "the Event", step=0.3)
+    text = next(text for text in told() if "passes on" in text)
+    assert f"{OWNER} balances the connections" in text and ", ".join(sorted([TARGET, THIRD])) in text, text
+    assert not any("routes the packets away" in text for text in told())
+
+
 def test_without_the_annotation_there_are_no_new_rules(idle):
     site, plain = idle, example()
     plain["metadata"]["annotations"] = {"steellb.io/balance": "true"}

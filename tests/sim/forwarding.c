@@ -239,6 +239,14 @@ bool relay_is_answering(const struct relay *r, const char *node)
     return false;
 }
 
+const struct relay_share *relay_find_balanced(const struct relay *r, struct ip ip, uint16_t port)
+{
+    (void)r;
+    (void)ip;
+    (void)port;
+    return NULL;
+}
+
 const struct relay_link *relay_link_at(const struct relay *r, size_t i)
 {
     (void)r;

@@ -276,7 +276,8 @@ static size_t choose_pods(struct pod_port ret[POD_PORTS_MAX], const struct testi
     for (size_t i = 0; i < total; i++) {
         for (size_t k = 0; k < t->target_count && count < POD_PORTS_MAX; k++) {
             if (all[i].service_port == t->targets[k].port &&
-                (!decide_is_local(t->service) || str_eq(all[i].node, node)))
+                (!decide_is_local(t->service) || t->service->is_balanced ||
+                 str_eq(all[i].node, node)))
                 ret[count++] = all[i];
         }
     }
@@ -335,6 +336,9 @@ static void test_pods(const struct testing *t, const char *node, struct finding 
         if (p->code == PROBLEM_POD_NETWORK &&
             (f->problem == NULL || f->problem->code == PROBLEM_POD_SILENT ||
              f->problem->code == PROBLEM_NODE_DROPS_SOME || f->tried == 0))
+            f->problem = p;
+        if (f->problem != NULL && f->problem->code == PROBLEM_PASSED_ON &&
+            p->code == PROBLEM_POD_UNREACHABLE)
             f->problem = p;
     } else if (r.refused == 0) {
         t->steps->evidence.doubt = p;

@@ -171,6 +171,8 @@ CODE(NODE_DROPS_SOME, "node $1 receives the packets, but does not forward all of
      "check that node's routes to the Pods (`ip route get POD_IP`), its firewall and rate limits (`nft list ruleset`) and its conntrack table (`conntrack -S`)")
 CODE(NODE_DROPS, "node $1 receives the packets, but does not forward them to a Pod",
      "check that the firewall of that node allows forwarded traffic@3, and check NetworkPolicies and the routes to the Pods. If `(iptables-save; nft list ruleset; ipvsadm -Ln) | grep $2` shows no rule there, check kube-proxy")
+CODE(PASSED_ON, "node $1 balances the connections, and some that it passes on are not accepted by @2",
+     "check the Pods, kube-proxy and the firewall there. If they work, check that kube-proxy on $1 has rules for this IP")
 CODE(NODE_WITHOUT_RULES, "node $1 routes the packets away instead of sending them to a Pod",
      "check that kube-proxy, or its replacement, runs there and has rules for this IP")
 CODE(NODE_REFUSES, "node $1 itself refuses the connections", "check its firewall and kube-proxy, and the targetPort if a Pod runs there")

@@ -484,6 +484,19 @@ bool relay_steers_on_all_links(const struct relay *r, struct ip ip, const struct
     return obstacle_for(r, ip, nodes) == NULL;
 }
 
+const struct relay_share *relay_find_balanced(const struct relay *r, struct ip ip, uint16_t port)
+{
+    for (size_t i = 0; r != NULL && i < r->shares.count; i++) {
+        const struct relay_share *s = &r->shares.items[i];
+
+        for (size_t k = 0; s->self != NULL && ip_eq(s->ips[0], ip) && k < s->port_count; k++) {
+            if (s->ports[k].port == port && obstacle_for(r, ip, &s->nodes) == NULL)
+                return s;
+        }
+    }
+    return NULL;
+}
+
 const struct relay_link *relay_link_at(const struct relay *r, size_t i)
 {
     return i < r->links.count ? r->links.items[i] : NULL;

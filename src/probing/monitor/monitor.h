@@ -21,6 +21,8 @@ struct monitor;
 struct trace_query;
 struct watched; /* an address that this node probes */
 
+struct text;
+
 struct monitor_change {
     struct ip ip;
     enum {
@@ -75,6 +77,9 @@ struct monitor_options {
     /* Lists the node with the hash `owner`, if any, and then those that announce by BGP. */
     void (*each_announcer)(void *arg, const void *holder, uint32_t owner,
                            void (*fn)(void *fn_arg, const char *node), void *fn_arg);
+    /* Lists the nodes over which the port is balanced, except for `announcer`. May be NULL. */
+    void (*add_targets)(void *arg, struct ip ip, uint16_t port, const char *announcer,
+                        struct text *to);
     enum capture_role (*role_of)(void *arg, struct ip ip);
     void *arg;
 };

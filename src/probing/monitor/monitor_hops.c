@@ -2,7 +2,10 @@
 /* Connects the monitored IPs with the hop tests of trace/tracer.h. */
 #include "base/hash.h"
 #include "base/random.h"
+#include "base/text.h"
 #include "monitor/monitor_int.h"
+
+#include <stdio.h>
 
 bool monitor_path(const struct monitor *m, const struct watched *w, struct probe_path *ret)
 {
@@ -118,6 +121,16 @@ static void add_gateways(const struct monitor *m, struct hop_test_options *test)
         e->gateways[1].ip = peer;
 }
 
+static void add_targets(const struct monitor *m, struct path_evidence *e)
+{
+    CLEANUP(text_done) struct text names = {0};
+
+    if (m->options.add_targets != NULL && e->node_count > 0 && e->target.port_count > 0)
+        m->options.add_targets(m->options.arg, e->target.ip, e->target.ports[0], e->nodes[0].name,
+                               &names);
+    (void)snprintf(e->balanced_to, sizeof(e->balanced_to), "%s", text_str(&names));
+}
+
 static void prepare(void *arg, void *subject, uint16_t port, struct hop_test_options *test)
 {
     const struct monitor *m = arg;
@@ -129,6 +142,7 @@ static void prepare(void *arg, void *subject, uint16_t port, struct hop_test_opt
     add_ports(&e->target, w, port);
     m->options.each_announcer(m->options.arg, w->holder, w->is_routed ? 0 : w->last_hop,
                               sample_node, &sample);
+    add_targets(m, e);
     e->is_bgp = w->is_routed || e->node_count > 1;
     if (e->target.port_count == 0 || !monitor_path(m, w, &test->path))
         return;
@@ -197,6 +211,7 @@ struct trace_query *monitor_test_hops(struct monitor *m, const struct capture_ta
     if (w == NULL || w->port_count == 0) {
         test.evidence.target = *target;
         test.evidence.is_restricted = true;
+        add_targets(m, &test.evidence);
     }
     test.evidence.target.is_requested = true;
     if (test.evidence.is_restricted)

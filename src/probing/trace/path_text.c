@@ -73,7 +73,8 @@ const struct problem *path_problem(const struct path_evidence *e, const struct b
     case FATE_DROPPED:
         return dropped(e, hop, a);
     case FATE_UNTRANSLATED:
-        return PROBLEM(a, NODE_WITHOUT_RULES, n->name);
+        return path_is_balanced(e) ? PROBLEM(a, PASSED_ON, n->name, e->balanced_to)
+                                   : PROBLEM(a, NODE_WITHOUT_RULES, n->name);
     case FATE_NODE_REFUSED:
         return PROBLEM(a, NODE_REFUSES, n->name);
     case FATE_ENDPOINT_SILENT:

@@ -73,7 +73,7 @@ static bool counts_for_probes(const struct path_evidence *e, const struct node_e
         return false;
     if (fate == FATE_PASSED)
         return true;
-    if (e->front.failed + n->direct.failed == 0 || s->has_dsr)
+    if (e->front.failed + n->direct.failed == 0 || (s->has_dsr && !path_is_balanced(e)))
         return false;
     if (s->probes[FATE_PASSED] > 0)
         return true;
@@ -189,9 +189,9 @@ static struct broken_hop find_broken(const struct path_evidence *e, const struct
 /* Would a client fail there too? With the policy Cluster, the Pod sees the same source IP. */
 static bool is_independent_of_source(const struct path_evidence *e, const struct broken_hop *hop)
 {
-    return hop->node != NULL &&
-           (hop->fate == FATE_UNTRANSLATED || hop->fate == FATE_ENDPOINT_REFUSED ||
-            (hop->fate == FATE_ENDPOINT_SILENT && !e->target.keeps_source));
+    return hop->node != NULL && ((hop->fate == FATE_UNTRANSLATED && !path_is_balanced(e)) ||
+                                 hop->fate == FATE_ENDPOINT_REFUSED ||
+                                 (hop->fate == FATE_ENDPOINT_SILENT && !e->target.keeps_source));
 }
 
 /* --- the finding --- */
@@ -201,6 +201,7 @@ static size_t add_node_edges(struct path_edge *edges, const struct path_evidence
 {
     const struct node_evidence *n = &e->nodes[node];
     const unsigned *f = c->fates[node];
+    const unsigned routed_away = path_is_balanced(e) ? 0 : f[FATE_UNTRANSLATED];
     unsigned arrived = 0, lost = is_unreached(e, n) && !c->is_unplaced ? c->lost : 0;
     size_t len = 0;
 
@@ -218,7 +219,7 @@ static size_t add_node_edges(struct path_edge *edges, const struct path_evidence
     edges[len++] = (struct path_edge){.hop = HOP_PROXY,
                                       .node = n->name,
                                       .tried = arrived,
-                                      .passed = arrived - f[FATE_DROPPED] - f[FATE_UNTRANSLATED] -
+                                      .passed = arrived - f[FATE_DROPPED] - routed_away -
                                                 f[FATE_NODE_REFUSED] - f[FATE_REPLY_DROPPED]};
     for (size_t i = 0; i < n->summary.endpoint_count && i < EDGES_ENDPOINT / e->node_count; i++) {
         const struct endpoint_tally *t = &n->summary.endpoints[i];

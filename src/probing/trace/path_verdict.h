@@ -11,6 +11,8 @@
 
 enum { PATH_NODES_MAX = 8 }; /* a test samples so many BGP next hops */
 
+enum { PATH_NAMES_SIZE = 384 };
+
 /* Probes as their sender counts them. Those that came back to it are only in `returned`. */
 struct probe_tally {
     unsigned passed, failed, returned;
@@ -39,11 +41,18 @@ struct path_evidence {
     struct node_evidence nodes[PATH_NODES_MAX]; /* that announce the IP */
     size_t node_count;
     struct gateway_evidence gateways[PATH_GATEWAYS];
+    char balanced_to[PATH_NAMES_SIZE]; /* the other nodes of a balanced Service; otherwise empty */
     bool is_bgp;
     bool has_more_nodes;
     bool is_restricted; /* loadBalancerSourceRanges may drop some clients on purpose */
     bool was_degraded;  /* at the previous test */
 };
+
+/* Whether FATE_UNTRANSLATED means that the node has passed the connection to another one. */
+static inline bool path_is_balanced(const struct path_evidence *e)
+{
+    return e->balanced_to[0] != '\0';
+}
 
 struct path_verdict {
     /*

@@ -81,6 +81,24 @@ static void only_the_policy_local_lets_a_pod_tell_probes_from_clients(void **sta
     expect(CAUSE_NOT_PROBED, "gets no reply");
 }
 
+static void a_balancing_node_is_not_blamed_for_the_pods_of_others(void **state)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    struct finding f;
+
+    (void)state;
+    probes(20, FATE_UNTRANSLATED);
+    memcpy(e.balanced_to, "elm, fir", sizeof("elm, fir"));
+    oak->has_dsr = e.target.keeps_source = true;
+    expect(CAUSE_DEGRADED, "not accepted by elm, fir");
+    f = path_judge(&e, a).finding;
+    for (size_t i = 0; i < f.edge_count; i++)
+        assert_int_equal(f.edges[i].passed, 64);
+    probes(64, FATE_UNTRANSLATED); /* a NetworkPolicy may block only the probes */
+    memcpy(e.balanced_to, "elm", sizeof("elm"));
+    expect(CAUSE_NOT_PROBED, "not accepted by elm");
+}
+
 static void stray_clients_are_no_outage(void **state)
 {
     (void)state;
@@ -135,6 +153,7 @@ int main(void)
         cmocka_unit_test(one_lost_probe_only_keeps_a_service_degraded),
         cmocka_unit_test(dropped_probes_need_more_evidence),
         cmocka_unit_test(only_the_policy_local_lets_a_pod_tell_probes_from_clients),
+        cmocka_unit_test(a_balancing_node_is_not_blamed_for_the_pods_of_others),
         cmocka_unit_test(stray_clients_are_no_outage),
         cmocka_unit_test(loss_before_the_node_needs_a_complete_capture),
         cmocka_unit_test(a_node_without_a_session_is_no_next_hop),
