@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from lab.bgp import bgp_advertisement, bgp_peer
+from lab.bgp import bgp_advertisement, bgp_peer, drained
 from lab.folder import NODES, documents, endpoints, l2_advertisement, node, pool, service
 
 
@@ -14,8 +14,8 @@ def balanced(name="web", year=2020, value="pods", annotations=None, **spec):
     return made
 
 
-def said(binary, command, *objects, advertisements=None):
-    manifest = documents(pool("home", "192.0.2.10-192.0.2.19"), *advertisements or [l2_advertisement()], *map(node, NODES), *objects)
+def said(binary, command, *objects, advertisements=None, nodes=None):
+    manifest = documents(pool("home", "192.0.2.8/29"), *advertisements or [l2_advertisement()], *nodes or map(node, NODES), *objects)
     done = subprocess.run([binary, *command.split(), "-f", "-"], input=manifest, capture_output=True, text=True, check=False)
     return " ".join((done.stdout + done.stderr).split())
 
@@ -47,3 +47,14 @@ def test_older_services_get_the_ports_first(binary):
                 balanced("old", 2021, ports=[*ports(60), {"name": "dns", "port": 53, "protocol": "UDP"}]),
                 balanced("sticky", 2020, ports=ports(9), sessionAffinity="ClientIP"))
     assert text.count("at most 64") == 1 and "large: annotation steellb.io/balance has no effect, because at most 64" in text, text
+
+
+def test_explain_shows_the_share_of_each_node(binary):
+    def explained(*objects, **options):
+        return said(binary, "explain -v default/web", *objects, **options)
+    pods = endpoints("web", ["oak", "elm", "elm", "elm", "fir"])
+    assert "balanced by ready Pods: elm 60%, fir 20%, oak 20%" in explained(balanced(), pods)
+    assert "Pods: elm 75%, oak 25%" in explained(balanced(), pods, nodes=[node("oak"), node("elm"), drained("true", "fir")])
+    assert "so connections stay on oak" in explained(balanced(publishNotReadyAddresses=True), endpoints("web", ["oak"], serving=False))
+    text = explained(balanced(sessionAffinity="ClientIP"), pods)
+    assert "has no effect with sessionAffinity" in text and "%" not in text

@@ -193,6 +193,17 @@ def test_a_steered_port(page, serve, folder):
     assert "steered" not in page.text(".path")
 
 
+def test_a_balanced_service(page, serve, folder):
+    fill(folder)
+    folder.put("web.yaml", service("web", annotations={"steellb.io/balance": "pods"}, externalTrafficPolicy="Local"),
+               endpoints("web", ["oak", "elm", "elm", "elm"]))
+    page.show(serve("-f", folder.path))
+    page.go("service?key=default/web")
+    page.until_text("elm 75%, oak 25%", ".summary")
+    page.until_text("Proxies on elm, oak", ".path")
+    assert "not on an announcing node" not in page.text(".path")
+
+
 def test_a_node_pool_lists_its_ips(page, serve, folder):
     def on_nodes(name, port, **spec):
         return service(name, annotations={"metallb.io/address-pool": "edge"}, ports=[{"port": port}], **spec), endpoints(name, ["oak"])

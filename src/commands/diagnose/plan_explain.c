@@ -729,6 +729,25 @@ static void explain_other_parts(struct plan_steps *h, const struct view *first)
     }
 }
 
+static void explain_balance(struct plan_steps *h, const struct view *v)
+{
+    const struct string_list shares = setup_shares(v, h->arena).texts;
+    const char *why = setup_unbalanced(v, h->arena);
+    CLEANUP(text_done) struct text t = {0};
+
+    for (size_t i = 0; i < shares.count; i++)
+        text_printf(&t, "%s%s", i > 0 ? ", " : "", shares.items[i]);
+    if (why != NULL)
+        plan_step_add(h, "balance", MARK_ATTENTION, "%s", why);
+    else if (shares.count > 0)
+        plan_step_add(h, "balance", MARK_OK, "TCP connections are balanced by ready Pods: %s",
+                      text_str(&t));
+    else if (v->decided->is_balanced && v->owner != NULL)
+        plan_step_add(h, "balance", MARK_ATTENTION,
+                      "no node that may announce the IP has a ready Pod, so connections stay on %s",
+                      v->owner);
+}
+
 static void explain_announcers(struct plan_steps *h, const struct view *v)
 {
     const struct detour detour = setup_detour(v);
@@ -742,6 +761,7 @@ static void explain_announcers(struct plan_steps *h, const struct view *v)
     }
     if (v->bgp->nodes != NULL)
         plan_explain_bgp(h, v);
+    explain_balance(h, v);
     if (detour.to >= 0)
         plan_step_add(
             h, "sharing", MARK_OK,

@@ -36,6 +36,7 @@ struct builder {
     struct view view;
     struct arena *arena;
     struct members sources, nodes, endpoints;
+    struct string_list balanced; /* the nodes that get the Service's TCP connections */
     bool is_local, is_unsteered, is_announced, has_usable_endpoint, has_defect;
     struct path_graph *graph;
 };
@@ -245,7 +246,8 @@ static bool is_in_box(const struct builder *b, const char *node, size_t box)
 static bool has_proxy_in_box(const struct builder *b, const char *node, size_t box)
 {
     for (size_t i = 0; i < b->nodes.count; i++) {
-        if (b->nodes.items[i].box == box && str_eq(b->nodes.items[i].node, node))
+        if (b->nodes.items[i].box == box &&
+            (str_eq(b->nodes.items[i].node, node) || string_list_has(&b->balanced, node)))
             return true;
     }
     return false;
@@ -531,6 +533,12 @@ static void draw_announcers(struct builder *b)
         proxy->title =
             arena_printf(b->arena, "Proxy on %s",
                          nodes[node->box].members > 1 ? nodes[node->box].title : node->node);
+        if (b->balanced.count > 0) {
+            proxy->title =
+                arena_printf(b->arena, b->balanced.count > 1 ? "Proxies on %s" : "Proxy on %s",
+                             problem_names(b->balanced.items, b->balanced.count, b->arena));
+            proxy->detail = arena_printf(b->arena, "balanced by %s", node->title);
+        }
         if (!str_eq(node->node, node->title))
             proxy->detail = arena_printf(b->arena, "steered from %s", node->title);
     }
@@ -576,6 +584,7 @@ const struct path_graph *plan_path(const struct plan *p, const struct plan_steps
     };
 
     b.is_unsteered = setup_unsteered(&b.view, h->arena) != NULL;
+    b.balanced = setup_shares(&b.view, h->arena).nodes;
     b.graph->whole = link_of_probe(b.finding);
     if (b.finding->ip.family != IP_NONE)
         collect_announcers(&b);

@@ -5,6 +5,7 @@
 #include "diagnose/plan_cluster.h"
 #include "model/json_text.h"
 #include "model/settings.h"
+#include "plan/plan_setup.h"
 #include "web/web_documents.h"
 
 #include <string.h>
@@ -77,6 +78,7 @@ json_t *web_row(const struct web_source *s, size_t service)
     const struct plan *p = s->in.plan;
     struct announcers by;
     const struct problem *root;
+    struct string_list shares;
     const char *state;
     struct view v;
     json_t *row;
@@ -104,6 +106,9 @@ json_t *web_row(const struct web_source *s, size_t service)
     }
     if (v.verdict->nodes.count > 0)
         json_object_set_new(row, "hosts", report_json_strings(&v.verdict->nodes));
+    shares = setup_shares(&v, h.arena).texts;
+    if (shares.count > 0)
+        json_object_set_new(row, "shares", report_json_strings(&shares));
     put_standbys(row, &v, &by.layer2);
     return row;
 }

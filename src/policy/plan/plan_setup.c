@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "plan/plan_setup.h"
 
+#include "decide/decide_balance.h"
+#include "model/service_parts.h"
+
 struct detour setup_detour(const struct view *v)
 {
     const size_t at = (size_t)(v->decided - v->plan->services);
@@ -12,22 +15,64 @@ struct detour setup_detour(const struct view *v)
     return d;
 }
 
-const struct problem *setup_unsteered(const struct view *v, struct arena *a)
+/* The report of a node that announces the Service, but cannot steer it; or NULL. */
+static const struct node_report *find_unsteered(const struct view *v, struct arena *a)
 {
     const struct node_reports *all = &v->plan->reports;
     const struct meta *m = &v->service->meta;
-    const char *name =
-        v->decided->sharing != NULL ? arena_printf(a, "%s/%s", m->namespace, m->name) : NULL;
+    const char *name = arena_printf(a, "%s/%s", m->namespace, part_service(v->service));
 
-    for (size_t i = 0; name != NULL && i < all->whole_count; i++) {
+    for (size_t i = 0; i < all->whole_count; i++) {
         const struct node_report *r = &all->items[i];
 
         if (!r->is_lost && r->report.steering_obstacle != NULL &&
             string_list_has(&r->report.unsteered, name))
-            return decide_unsteered_text(&v->service->service, r->node, r->report.steering_obstacle,
-                                         a);
+            return r;
     }
     return NULL;
+}
+
+const struct problem *setup_unsteered(const struct view *v, struct arena *a)
+{
+    const struct node_report *r = v->decided->sharing != NULL ? find_unsteered(v, a) : NULL;
+
+    if (r == NULL)
+        return NULL;
+    return decide_unsteered_text(&v->service->service, r->node, r->report.steering_obstacle, a);
+}
+
+const char *setup_unbalanced(const struct view *v, struct arena *a)
+{
+    const struct node_report *r = v->decided->is_balanced ? find_unsteered(v, a) : NULL;
+
+    return r != NULL ? decide_unbalanced_text(r->node, NULL, r->report.steering_obstacle, a)
+                     : v->decided->unbalanced;
+}
+
+struct node_shares setup_shares(const struct view *v, struct arena *a)
+{
+    const struct decide_service *s = v->decided;
+    struct node_shares shares = {0};
+    struct balance_targets t;
+    uint64_t total = 0;
+
+    if (v->l2 == NULL || !s->is_balanced || setup_unbalanced(v, a) != NULL)
+        return shares;
+    t = decide_balance_targets(&v->plan->world, s, v->l2, s->addrs[0].family, a);
+    shares.nodes.items = arena_calloc(a, t.nodes.count, sizeof(char *));
+    shares.texts.items = arena_calloc(a, t.nodes.count, sizeof(char *));
+    for (size_t i = 0; i < t.nodes.count; i++)
+        total += t.is_fit[i] ? t.pods[i] : 0;
+    for (size_t i = 0; total > 0 && i < t.nodes.count; i++) {
+        const unsigned percent = (unsigned)((UINT64_C(100) * t.pods[i] + total / 2) / total);
+
+        if (!t.is_fit[i])
+            continue;
+        shares.nodes.items[shares.nodes.count++] = t.nodes.items[i];
+        shares.texts.items[shares.texts.count++] =
+            arena_printf(a, "%s %u%%", t.nodes.items[i], percent);
+    }
+    return shares;
 }
 
 const struct problem *setup_partial_defect(const struct view *v, struct arena *a)

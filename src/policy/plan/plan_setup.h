@@ -19,3 +19,14 @@ const struct problem *setup_inside(const struct view *v, struct ip ip, struct ip
 struct detour setup_detour(const struct view *v); /* decide_detour */
 /* A node announces the shared IP, but reports that it cannot steer this Service. */
 const struct problem *setup_unsteered(const struct view *v, struct arena *a);
+
+/* Why the Service is not balanced although it asks for that, as planned or as a node reports. */
+const char *setup_unbalanced(const struct view *v, struct arena *a);
+
+/* The nodes over which a Service is balanced. Both lists are empty if it is not. */
+struct node_shares {
+    struct string_list nodes;
+    struct string_list texts; /* "elm 25%" */
+};
+
+struct node_shares setup_shares(const struct view *v, struct arena *a);

@@ -139,6 +139,8 @@ export interface Row {
   bgp: string[];
   /** With a node pool: the nodes whose IPs it lists. */
   hosts?: string[];
+  /** If it is balanced: each node with its share of the connections, such as "elm 25%". */
+  shares?: string[];
   /** The next ones in the election, at most five of `standbyCount`. */
   standbys: string[];
   standbyCount: number;

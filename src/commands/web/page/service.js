@@ -67,7 +67,7 @@ function fieldsSection({ key, objects }) {
 }
 
 /** @param {import("./documents.js").Row} row */
-function facts({ key, addresses, ports, policy, pool, layer2, bgp, standbys, standbyCount }) {
+function facts({ key, addresses, ports, policy, pool, layer2, bgp, shares, standbys, standbyCount }) {
   const fact = (/** @type {string} */ name, /** @type {import("./dom.js").Child} */ value) =>
     value && h("div", null, h("dt", null, name), h("dd", null, value));
   const isOnNodes = store.pools.some(({ name, fromNodes }) => name === pool && fromNodes !== undefined);
@@ -76,7 +76,8 @@ function facts({ key, addresses, ports, policy, pool, layer2, bgp, standbys, sta
     fact("External IP", addresses.join(", ")), fact("Ports", names(ports)), fact("Traffic policy", policy),
     fact("IP shared with", sharers.length > 0 && serviceLinks(sharers.map((row) => row.key))),
     fact("Pool", pool && h("a", { href: link("pools", { pool }) }, pool)),
-    fact("Layer 2 node", names(layer2)), fact("Standby nodes", names(standbys, standbyCount)), fact("BGP nodes", names(bgp)));
+    fact("Layer 2 node", names(layer2)), fact("Balanced over", shares?.join(", ")),
+    fact("Standby nodes", names(standbys, standbyCount)), fact("BGP nodes", names(bgp)));
 }
 
 /** @param {import("./documents.js").Service} service */
