@@ -10,7 +10,7 @@
  *                 "tried": 21, "passed": 0}]}
  *
  * The hops are "network", "proxy" and "endpoint". Readers skip other ones. "problem" has a code
- * of model/problem_codes.h and its arguments.
+ * of model/problem_codes.def and its arguments.
  */
 #pragma once
 

@@ -13,7 +13,7 @@ static const struct {
     const char *cause, *next;
 } texts[PROBLEM_CODES] = {
 #define CODE(name, cause, next) {#name, cause, next},
-#include "model/problem_codes.h"
+#include "model/problem_codes.def"
 #undef CODE
 };
 

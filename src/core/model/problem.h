@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the diagnosis has found, as data. model/problem_codes.h has the codes and their texts. */
+/* What the diagnosis has found, as data. model/problem_codes.def has the codes and their texts. */
 #pragma once
 
 #include <stdbool.h>
@@ -8,7 +8,7 @@
 
 enum problem_code {
 #define CODE(name, cause, next) PROBLEM_##name,
-#include "model/problem_codes.h"
+#include "model/problem_codes.def"
 #undef CODE
     PROBLEM_CODES
 };

@@ -15,7 +15,7 @@
 
 static const char *const forms[PROBLEM_CODES] = {
 #define CODE(name, cause, next) cause " " next,
-#include "model/problem_codes.h"
+#include "model/problem_codes.def"
 #undef CODE
 };
 
