@@ -92,8 +92,8 @@
  *                                                               or if it is kept out, as below.
  *   N2-failover     No node announces for FAILOVER_NS after     Split, unclear. A speaker is
  *                   the last one stopped, and one is able.      behind. An allowed node is
- *   N2-unannounced  The same for PROMPT_NS, if none announced;  unnoticed.
- *                   FIRST_NS while a proxy is disturbed.
+ *   N2-unannounced  The same for PROMPT_NS, if none announced;  unnoticed. One is filtered, within
+ *                   FIRST_NS while a proxy is disturbed.        AFTER_SPLIT_NS of a node's return.
  *   N3-moved        An address passes from node X to Y without  Unclear. X was the only healthy
  *                   a cause within CAUSE_NS: an edit of its     node, and Y returns. Y was away
  *                   Services or prefix, or a change of X; with  for less than SILENCE_NS, and has

@@ -316,6 +316,13 @@ static bool is_certain(const struct look *l, int node)
     return kinds < 2 && l->track->allowed_at[node] < from && l->record->unclear_until < from;
 }
 
+/* A node that has just returned takes no IP while its link is silent. Nobody would hear it. */
+static bool may_await_link(const struct look *l)
+{
+    return l->protocol == LAYER2 && (l->c->filtered & l->track->allowed) != 0 &&
+           l->now < l->c->returned_at + AFTER_SPLIT_NS;
+}
+
 static bool must_go_on(const struct look *l, int node)
 {
     const struct track *t = l->track;
@@ -337,7 +344,7 @@ static bool must_go_on(const struct look *l, int node)
         return false;
     return (c->leaving & bit) == 0 ||
            ((t->able & ~bit) != 0 && t->able_since < l->now - FIRST_NS && c->behind == 0 &&
-            (c->leaving & ~bit) == 0 && (c->unnoticed & t->allowed) == 0);
+            (c->leaving & ~bit) == 0 && (c->unnoticed & t->allowed) == 0 && !may_await_link(l));
 }
 
 static void check_drop(const struct look *l)
@@ -364,7 +371,7 @@ static void check_gap(const struct look *l)
     struct track *t = l->track;
     unsigned able = able_nodes(l);
     bool is_excused = l->is_split || l->is_unclear || (l->c->behind & l->c->running) != 0 ||
-                      ((l->c->unnoticed | l->late) & t->allowed) != 0;
+                      ((l->c->unnoticed | l->late) & t->allowed) != 0 || may_await_link(l);
     int64_t first_ns = l->c->bad_proxies != 0 ? FIRST_NS : PROMPT_NS;
     int64_t ask_ns =
         l->protocol == LAYER2 && l->record->is_steady && l->c->unnoticed != 0 ? STEADY_ASK_NS : 0;
