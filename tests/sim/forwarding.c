@@ -182,6 +182,12 @@ const char *relay_steering_obstacle(const struct relay *r, const struct ip *ips,
     return relay_obstacle(r);
 }
 
+const char *relay_balancing_obstacle(const struct relay *r)
+{
+    (void)r;
+    return NULL;
+}
+
 bool relay_steers_on_all_links(const struct relay *r, struct ip ip, const struct string_list *nodes)
 {
     return relay_steering_obstacle(r, &ip, 1, nodes) == NULL;

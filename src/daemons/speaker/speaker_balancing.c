@@ -16,11 +16,14 @@ static const char *find_obstacle(const struct speaker *sp, const struct balancer
                                  const char **ret_target)
 {
     const struct relay *relay = announcer_relay(sp->announcer);
-    const char *obstacle = NULL;
+    const char *obstacle;
 
     if (relay == NULL)
         return SPEAKER_NO_FORWARDING;
-    if (b->others.count > 0)
+    if (b->others.count == 0)
+        return NULL;
+    obstacle = relay_balancing_obstacle(relay);
+    if (obstacle == NULL)
         obstacle = relay_steering_obstacle(relay, b->ips, b->ip_count, &b->others);
     for (size_t i = 0; obstacle == NULL && i < b->others.count; i++) {
         obstacle = relay_steering_obstacle(relay, b->ips, b->ip_count,

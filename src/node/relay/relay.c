@@ -484,6 +484,16 @@ bool relay_steers_on_all_links(const struct relay *r, struct ip ip, const struct
     return obstacle_for(r, ip, nodes) == NULL;
 }
 
+const char *relay_balancing_obstacle(const struct relay *r)
+{
+    for (size_t i = 0; i < r->links.count; i++) {
+        if (mono_is_set(r->links.items[i]->round.memory.balance_retry_at))
+            return "the kernel rejects the rules for balancing; load the module nft_hash, and use "
+                   "a kernel with CONFIG_NF_CONNTRACK_MARK";
+    }
+    return NULL;
+}
+
 const struct relay_share *relay_find_balanced(const struct relay *r, struct ip ip, uint16_t port)
 {
     for (size_t i = 0; r != NULL && i < r->shares.count; i++) {
@@ -491,7 +501,7 @@ const struct relay_share *relay_find_balanced(const struct relay *r, struct ip i
 
         for (size_t k = 0; s->self != NULL && ip_eq(s->ips[0], ip) && k < s->port_count; k++) {
             if (s->ports[k].port == port && obstacle_for(r, ip, &s->nodes) == NULL)
-                return s;
+                return relay_balancing_obstacle(r) == NULL ? s : NULL;
         }
     }
     return NULL;

@@ -88,6 +88,8 @@ bool relay_steers_on_all_links(const struct relay *r, struct ip ip,
 /* Why this node cannot steer the IPs to any of the nodes, as a constant; NULL if it can. */
 const char *relay_steering_obstacle(const struct relay *r, const struct ip *ips, size_t count,
                                     const struct string_list *nodes);
+/* Why this node cannot balance even where it can steer, as a constant; otherwise NULL. */
+const char *relay_balancing_obstacle(const struct relay *r);
 /* The Service for which this node balances that TCP port, or NULL. Accepts NULL. */
 const struct relay_share *relay_find_balanced(const struct relay *r, struct ip ip, uint16_t port);
 const struct relay_link *relay_link_at(const struct relay *r, size_t i); /* NULL after the last */

@@ -19,6 +19,7 @@
 #include <string.h>
 
 enum { SEND_BUFFER = 16 * RELAY_PEERS_MAX * RELAY_TEST_MAX }; /* one round on 16 full links */
+#define BALANCE_RETRY_NS (10 * NS_PER_SEC)
 
 static void on_rule(void *arg, const struct nlmsghdr *nlh)
 {
@@ -51,8 +52,42 @@ static int write_table(struct mnl_socket *nl, struct relay_round *round)
         relay_table_renew(nl, t) == 0)
         return 0;
     r = relay_table_write(nl, t);
+    if (r < 0)
+        return r;
     m->inputs_hash = inputs;
-    m->rules_hash = r < 0 ? 0 : hash_rules(nl, t);
+    m->rules_hash = hash_rules(nl, t);
+    return 0;
+}
+
+static void omit_balanced_ports(struct relay_table *t)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < t->port_count; i++) {
+        if (t->ports[i].buckets == NULL)
+            t->ports[count++] = t->ports[i];
+    }
+    t->port_count = count;
+}
+
+/* Balancing needs more of the kernel than the other rules, which must work without it. A rejected
+ * transaction is slow, so not every write tries again. */
+static int write_what_works(struct mnl_socket *nl, struct relay_round *round)
+{
+    struct mono *retry_at = &round->memory.balance_retry_at;
+    int r;
+
+    if (!mono_before(mono_now(), *retry_at)) {
+        *retry_at = (struct mono){0};
+        r = write_table(nl, round);
+        if (r == 0 || !relay_has_balancing(&round->table))
+            return r;
+        *retry_at = mono_add(mono_now(), BALANCE_RETRY_NS);
+    }
+    omit_balanced_ports(&round->table);
+    r = write_table(nl, round);
+    if (r < 0)
+        *retry_at = (struct mono){0}; /* balancing was not the cause */
     return r;
 }
 
@@ -368,7 +403,7 @@ int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet
     round->table.has_ipvs = round->memory.has_ipvs;
     if (round->writes)
         keep_targets(nl, &round->table);
-    r = round->writes ? write_table(nl, round) : 0;
+    r = round->writes ? write_what_works(nl, round) : 0;
     if (r < 0)
         return r;
     read_table(nl, round);

@@ -14,6 +14,8 @@ struct relay_memory {
     uint64_t handle;      /* of the table; it changes when a saved ruleset replaces the table */
     uint64_t inputs_hash; /* relay_table_hash of the last write */
     uint64_t rules_hash;  /* of those rules, as the kernel lists them */
+    /* Set while the table lacks the balanced ports, because the kernel has rejected their rules. */
+    struct mono balance_retry_at;
     struct mono read_at;
     struct relay_traffic traffic;
     uint64_t counters[RELAY_COUNTERS];

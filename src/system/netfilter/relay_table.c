@@ -604,7 +604,7 @@ int relay_table_write(struct mnl_socket *nl, const struct relay_table *t)
         r = nft_change_table(nl, t->name, protocol, fill, other);
     }
     /* Outdated rules must not stay. This also removes a table that has another layout. */
-    if (r < 0)
+    if (r < 0 && !relay_has_balancing(t))
         (void)nft_change_table(nl, t->name, protocol, delete_table, NULL);
     return r;
 }

@@ -76,7 +76,8 @@ struct relay_table {
 
 /*
  * Creates the table or replaces its rules, in one transaction, and renews the lease. Learned flows,
- * test results and counters stay. Returns 0, or -errno after it has deleted the table.
+ * test results and counters stay. Returns 0, or -errno after it has deleted the table. With
+ * balanced ports, an error leaves the table as it was, so that the caller can try without them.
  */
 int relay_table_write(struct mnl_socket *nl, const struct relay_table *t);
 /* The same for a table whose rules are up to date. It only replaces the elements of the sets. */

@@ -133,6 +133,7 @@ static void write_memory(struct wr *w, const struct relay_memory *m)
     wr_u64(w, m->handle);
     wr_u64(w, m->inputs_hash);
     wr_u64(w, m->rules_hash);
+    wr_u64(w, (uint64_t)m->balance_retry_at.ns);
     wr_u64(w, (uint64_t)m->read_at.ns);
     wr_u64(w, m->traffic.arrivals);
     wr_u64(w, m->traffic.searches);
@@ -149,8 +150,9 @@ static void read_memory(struct relay_memory *ret, struct rd *r)
     ret->handle = rd_u64(r);
     ret->inputs_hash = rd_u64(r);
     ret->rules_hash = rd_u64(r);
+    ret->balance_retry_at.ns = (int64_t)rd_u64(r);
     ret->read_at.ns = (int64_t)rd_u64(r);
-    require(r, ret->read_at.ns >= 0);
+    require(r, ret->balance_retry_at.ns >= 0 && ret->read_at.ns >= 0);
     ret->traffic.arrivals = rd_u64(r);
     ret->traffic.searches = rd_u64(r);
     ret->traffic.results = rd_u64(r);
