@@ -54,6 +54,9 @@ def test_explain_shows_the_share_of_each_node(binary):
         return said(binary, "explain -v default/web", *objects, **options)
     pods = endpoints("web", ["oak", "elm", "elm", "elm", "fir"])
     assert "balanced by ready Pods: elm 60%, fir 20%, oak 20%" in explained(balanced(), pods)
+    again = endpoints("web", ["oak", "elm"])
+    again["metadata"]["name"] = "web-2"
+    assert "Pods: elm 60%, fir 20%, oak 20%" in explained(balanced(), pods, again), "an endpoint in two slices counts once"
     assert "Pods: elm 75%, oak 25%" in explained(balanced(), pods, nodes=[node("oak"), node("elm"), drained("true", "fir")])
     assert "so connections stay on oak" in explained(balanced(publishNotReadyAddresses=True), endpoints("web", ["oak"], serving=False))
     text = explained(balanced(sessionAffinity="ClientIP"), pods)

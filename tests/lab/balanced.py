@@ -44,12 +44,14 @@ class Balanced(Site):
         self.place(dict.fromkeys(names, 1))
 
     def slices(self, pods, conditions=None):
-        """`pods` has the number of Pods on each node, and `conditions` those of some nodes."""
+        """`pods` has the number of Pods on each node, and `conditions` those of some nodes. Only a node's first Pod has a real IP."""
+        def address(name, family, i):
+            return self.pods[name][family] if i == 0 else ("203.0.113.", "2001:db8:3::")[family] + str(64 * self.names.index(name) + i)
         return [{**endpoints("web"), "addressType": family,
                  "metadata": {**endpoints("web")["metadata"], "name": f"web-{k + 1}"},
                  "ports": [{"name": p["name"], "protocol": "TCP", "port": 8080} for p in example()["spec"]["ports"]],
-                 "endpoints": [{"addresses": [self.pods[n][k]], "nodeName": n, "conditions": (conditions or {}).get(n, {"ready": True})}
-                               for n, count in pods.items() for _ in range(count)]} for k, family in enumerate(FAMILIES)]
+                 "endpoints": [{"addresses": [address(n, k, i)], "nodeName": n, "conditions": (conditions or {}).get(n, {"ready": True})}
+                               for n, count in pods.items() for i in range(count)]} for k, family in enumerate(FAMILIES)]
 
     def place(self, pods, conditions=None):
         self.api.put("endpointslices", *self.slices(pods, conditions))

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "decide/decide_balance.h"
 
+#include "base/map.h"
 #include "decide/decide_int.h"
 
 #include <stdlib.h>
@@ -105,13 +106,25 @@ static bool takes_connections(const struct endpoint *e)
     return e->ready != TRI_FALSE && e->serving != TRI_FALSE && e->terminating != TRI_TRUE;
 }
 
-static void count_pods(uint32_t *by_node, const struct decide_world *w,
-                       const struct endpoint_slice *slice)
+/* An endpoint can be in several slices. Like kube-proxy, we count its first address once. */
+static bool is_new(struct map *seen, const struct endpoint *e, struct arena *a)
+{
+    char *key;
+
+    if (e->addresses.count == 0 || str_empty(e->addresses.items[0]))
+        return true; /* the address is unknown */
+    key = arena_printf(a, "%s %s", e->node, e->addresses.items[0]);
+    return map_put_str(seen, key, key) == NULL;
+}
+
+static void count_pods(uint32_t *by_node, struct map *seen, const struct decide_world *w,
+                       const struct endpoint_slice *slice, struct arena *a)
 {
     for (size_t i = 0; i < slice->endpoint_count; i++) {
-        const int node = snapshot_node_index(w->cfg, slice->endpoints[i].node);
+        const struct endpoint *e = &slice->endpoints[i];
+        const int node = snapshot_node_index(w->cfg, e->node);
 
-        if (node >= 0 && takes_connections(&slice->endpoints[i]))
+        if (node >= 0 && takes_connections(e) && is_new(seen, e, a))
             by_node[node]++;
     }
 }
@@ -121,6 +134,7 @@ struct balance_targets decide_balance_targets(const struct decide_world *w,
                                               const struct l2_verdict *l2, enum ip_family family,
                                               struct arena *a)
 {
+    CLEANUP(map_done) struct map seen = {0};
     const size_t size = w->cfg->nodes.count;
     const struct bitset fit = decide_l2_fit_nodes(w, s, l2, a);
     struct balance_targets t = {.nodes.items = arena_calloc(a, size, sizeof(char *)),
@@ -129,7 +143,7 @@ struct balance_targets decide_balance_targets(const struct decide_world *w,
 
     for (size_t i = 0; i < s->slices.count; i++) {
         if (str_eq(s->slices.items[i]->slice.address_type, "IPv6") == (family == IP_V6))
-            count_pods(t.pods, w, &s->slices.items[i]->slice);
+            count_pods(t.pods, &seen, w, &s->slices.items[i]->slice, a);
     }
     for (size_t i = 0; i < size; i++) {
         if (t.pods[i] == 0 || !decide_l2_selects(l2, i) || decide_is_excluded(w, i))
