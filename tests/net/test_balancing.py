@@ -4,6 +4,7 @@ import itertools
 import re
 import signal
 import socket
+import subprocess
 import time
 
 import pytest
@@ -11,7 +12,7 @@ import pytest
 from lab import netns
 from lab.balanced import FLAGS, Balanced, example
 from lab.earlier import program_of
-from lab.folder import NODES, PATIENCE, binary, l2_advertisement, node
+from lab.folder import NODES, PATIENCE, binary, is_sanitizer_build, l2_advertisement, node
 from lab.forwarding import VIPS, Counter, broken, readable
 from lab.netns import until
 from lab.saved_rules import tables_after_boot
@@ -65,6 +66,17 @@ def test_each_pod_gets_its_share(site):
         assert all(0.9 < got[n] / 10000 * 12 / pods[n] < 1.1 for n in NODES), got
     assert " . 80 . " not in site.net.run(OWNER, "sh", "-c", "nft list sets | grep -A4 'set flows'"), "there is no state for a connection"
     assert not warnings(site)
+
+
+def test_an_endpoint_in_two_slices_counts_once(site):
+    copies = site.slices({TARGET: 20})
+    for copy in copies:
+        copy["metadata"]["name"] += "-copy"
+    site.api.put("endpointslices", *copies)
+    site.place({TARGET: 20, THIRD: 20})
+    site.until_used(TARGET, THIRD)
+    for ip in VIPS:
+        assert 440 < site.shares(1000, ip)[TARGET] < 560
 
 
 def test_replies_bypass_the_announcing_node_and_packets_keep_their_mark(site):
@@ -263,6 +275,23 @@ def test_a_hop_test_names_the_targets(idle):
     assert not any("routes the packets away" in text for text in told())
 
 
+def test_a_refusing_pod_does_not_move_the_ip(idle):
+    """With `monitor: move` alone, it would. But the next node would balance to the same Pods."""
+    site, web = idle, example(ports=[{"name": "http", "port": 80, "protocol": "TCP", "targetPort": 8080}])
+    standby = natural_owner(VIPS[0], [TARGET, THIRD])
+    web["metadata"]["annotations"]["steellb.io/monitor"] = "move"
+    site.api.put("services", web)
+    site.place({OWNER: 1, standby: 1})
+    site.start(flags=(*FLAGS, "--probe-interval=1s"))
+    site.until_active()
+    site.until_used(OWNER, standby)
+    until(lambda: site.owner() == OWNER, PATIENCE, "the elected node announces")
+    site.listeners[NODES.index(OWNER)].close()
+    until(lambda: any(e["reason"] == "addressSilent" for e in site.api.posted_events) or site.owner() != OWNER, 2 * PATIENCE, "the Event")
+    time.sleep(25)  # a move would take 17 s
+    assert site.owner() == OWNER
+
+
 def test_without_the_annotation_there_are_no_new_rules(idle):
     site, plain = idle, example()
     plain["metadata"]["annotations"] = {"steellb.io/balance": "true"}
@@ -303,6 +332,74 @@ def test_one_event_says_why_a_service_is_not_balanced(site):
     assert "at most 64 TCP ports" in told["late"] and "sessionAffinity" in told["sticky"] and "policy Local" in told["cluster"]
     assert f"node {OWNER} announces the IP, but cannot balance" in told["web"] and "speaker.forwardConnections" in told["web"]
     assert [name for name, _ in warnings(site)].count("web") == 1
+
+
+def until_reported(site, *words):
+    """The Service works as it does without the annotation, and one Event says why."""
+    until(lambda: warnings(site), 2 * PATIENCE, "the Event")
+    assert all(set(site.shares(100, ip)) == {OWNER} for ip in VIPS)
+    [(_, text)] = warnings(site)
+    assert all(word in text for word in (f"node {OWNER} announces the IP, but cannot balance", *words)), text
+
+
+def test_forwarding_works_while_the_kernel_rejects_balancing(idle):
+    """A set of the wrong type makes the kernel reject the same transactions as a missing nft_hash."""
+    def change_sets(verb, body=""):
+        for table in re.findall(r"table (\S+ steellb_relay_\w+)", rules(site, OWNER)):
+            site.net.run(OWNER, "nft", f"{verb} set {table} balanced {body}")
+
+    def is_balanced():
+        site.place({**ALL, OWNER: next(counts)})  # otherwise the next write would be the renewal
+        return rules(site, OWNER).count("map buckets") == 2
+    site, plain, counts = idle, example(), itertools.cycle((1, 2))
+    plain["metadata"]["annotations"] = {}
+    site.api.put("services", plain)
+    site.start()
+    site.until_active()
+    connections = site.open_through(TARGET)
+    change_sets("add", "{ type mark; }")
+    site.steer(OWNER)
+    site.api.put("services", example())
+    until_reported(site, "nft_hash")
+    assert site.status(OWNER)["active"] and broken(connections) == 0
+    change_sets("delete")
+    until(is_balanced, 3 * PATIENCE, "the next try", step=1)
+    site.until_used(*NODES)
+    assert broken(connections) == 0
+
+
+# The speaker reads this setting of IPVS, which the kernel of the tests may lack.
+IPVS_SETTING = """#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <string.h>
+int open64(const char *path, int flags, int mode) {
+    int (*real)(const char *, int, ...) = dlsym(RTLD_NEXT, "open64");
+    return real(strcmp(path, "/proc/sys/net/ipv4/vs/conntrack") ? path : "/proc/sys/net/ipv4/ip_forward", flags, mode);
+}
+int open(const char *path, int flags, int mode) { return open64(path, flags, mode); }
+"""
+
+
+def test_a_node_with_ipvs_does_not_balance(idle, tmp_path):
+    if is_sanitizer_build():
+        pytest.skip("the sanitizers want to be loaded first")
+    library = str(tmp_path / "ipvs.so")
+    subprocess.run(["gcc", "-shared", "-fPIC", "-x", "c", "-", "-o", library], input=IPVS_SETTING, text=True, check=True)
+    for name in NODES:
+        idle.net.run(name, "ip", "link", "add", "kube-ipvs0", "type", "bridge")
+        idle.net.run(name, "nft", "table ip filter { chain KUBE-IPVS-FILTER {}; }; table ip6 filter { chain KUBE-IPVS-FILTER {}; }")
+    idle.start(prefix=("env", "LD_PRELOAD=" + library))
+    idle.until_active()
+    until_reported(idle, "IPVS mode")
+    assert not re.search("balance|bucket", rules(idle, OWNER))
+
+
+def test_a_node_with_cilium_does_not_balance(idle):
+    for name in NODES:
+        idle.net.run(name, "ip", "link", "add", "cilium_host", "type", "bridge")
+    idle.start()
+    until_reported(idle, "does not use kube-proxy")
+    assert "steellb_relay" not in rules(idle, OWNER)
 
 
 @pytest.mark.portability
