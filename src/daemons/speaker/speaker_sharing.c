@@ -12,7 +12,6 @@
 #include "relay/relay.h"
 #include "speaker/speaker_int.h"
 
-#include <netinet/in.h>
 #include <stdlib.h>
 
 #define LOOK_NS NS_PER_SEC
@@ -123,21 +122,6 @@ static struct decide_service read_service(const struct speaker *sp, const struct
     };
 }
 
-struct relay_share sharer_ports(const struct service *service, struct arena *a)
-{
-    struct relay_port *ports = arena_calloc(a, service->port_count, sizeof(*ports));
-
-    for (size_t i = 0; i < service->port_count; i++) {
-        const char *protocol = service->ports[i].protocol;
-
-        ports[i].port = service->ports[i].port;
-        ports[i].protocol = str_eq(protocol, "UDP")    ? IPPROTO_UDP
-                            : str_eq(protocol, "SCTP") ? IPPROTO_SCTP
-                                                       : IPPROTO_TCP;
-    }
-    return (struct relay_share){.ports = ports, .port_count = service->port_count};
-}
-
 static struct relay_share share_of(const struct sharer *s, const struct service *service,
                                    struct arena *kept)
 {
@@ -169,15 +153,6 @@ static struct mono switch_time(const struct speaker *sp, const struct decide_ser
         return (struct mono){0};
     at = mono_is_set(old->switch_at) ? old->switch_at : mono_add(now, sp->options->proxy_wait_ns);
     return mono_before(now, at) ? at : (struct mono){0};
-}
-
-struct string_list sharer_copy_names(struct string_list names, struct arena *a)
-{
-    struct string_list copy = {arena_calloc(a, names.count, sizeof(char *)), names.count};
-
-    for (size_t i = 0; i < names.count; i++)
-        copy.items[i] = arena_strdup(a, names.items[i]);
-    return copy;
 }
 
 static struct sharer *add_sharer(struct speaker *sp, const struct decide_service *d,
