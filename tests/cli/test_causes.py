@@ -3,6 +3,7 @@
 import contextlib
 import json
 import subprocess
+import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -27,7 +28,9 @@ class SelectingHandler(Handler):
         query = dict(urllib.parse.parse_qsl(urllib.parse.urlparse(self.path).query))
         if "labelSelector" in query:
             key, value = query["labelSelector"].split("=")
-            document["items"] = [o for o in document["items"] if o["metadata"]["labels"].get(key) == value]
+            document["items"] = [o for o in document["items"] if o["metadata"]["labels"].get(key) == value][:int(query.get("limit", 500))]
+        if f"/namespaces/{NAMESPACE}/l2advertisements" in self.path and "items" in document:
+            document["items"] = [o for o in document["items"] if o["metadata"].get("namespace") != "default"]
         super().answer(403 if any(word in self.path for word in self.server.forbidden) else status, document)
 
 
@@ -78,8 +81,8 @@ class Cluster:
         self.api.put("services", {**service(name, selector=APP, **spec), "status": {"loadBalancer": {"ingress": [{"ip": ip}]}}})
         self.api.put("endpointslices", endpoints(name, nodes))
 
-    def pod(self, status=None, **container):
-        made = pod("web-1", "elm", labels=APP, namespace="default")
+    def pod(self, status=None, name="web-1", **container):
+        made = pod(name, "elm", labels=APP, namespace="default")
         made["spec"]["containers"][0].update(container)
         self.api.put("pods", {**made, "status": status or ready("True")})
 
@@ -155,6 +158,7 @@ def test_the_web_ui_shows_a_starting_pod(cluster, binary, tmp_path):
 def test_a_published_pod_that_does_not_serve_yet_is_starting(cluster, cause):
     publish_before_serving(cluster, cause)
     cluster.expect("untested", "its Pods are starting", "publishNotReadyAddresses")
+    assert ["MetalLB 0.14.0" in cluster.ask("explain", "web", *flags).out for flags in ((), ("-v",))] == [False, True]
     status = cluster.ask("status")
     assert status.status == 0 and "its Pods are starting" in status.out
 
@@ -392,6 +396,21 @@ def pool_elsewhere(cluster):
     without_address(cluster)
 
 
+def requested_pool_elsewhere(cluster):
+    cluster.api.put("ipaddresspools", {**pool("lost", "192.0.2.8/30"), "metadata": {"name": "lost", "namespace": "default"}})
+    without_address(cluster, annotations={"metallb.io/address-pool": "lost"})
+
+
+def advertisement_elsewhere(cluster):
+    remove(cluster, "l2advertisements", "servicel2statuses")
+    cluster.api.put("l2advertisements", {**l2_advertisement(), "metadata": {"name": "stray", "namespace": "default"}})
+
+
+def other_pool_mistyped(cluster):
+    unknown_pool(cluster)
+    cluster.api.put("ipaddresspools", pool("frist-pool", "192.0.2.8/30"))
+
+
 def named_port(cluster):
     cluster.service(ports=[{"port": 80, "targetPort": "htpp"}])
     cluster.pod(ports=[{"containerPort": 8000 + i, "protocol": "TCP"} for i in range(100)])
@@ -467,6 +486,11 @@ def unschedulable(cluster):
 @pytest.mark.parametrize(("set_up", "cause", "step"), [
     (unknown_pool, "names pool first-pool, which does not exist", "List home in"),
     (pool_elsewhere, "IPAddressPool home is in namespace default", "in namespace metallb-system"),
+    (requested_pool_elsewhere, "IPAddressPool lost is in namespace default", "in namespace metallb-system"),
+    (advertisement_elsewhere, "L2Advertisement stray is in namespace default", "in namespace metallb-system"),
+    (other_pool_mistyped, "no BGPAdvertisement covers pool home", "Create one"),
+    (lambda c: without_address(c, clusterIP="2001:db8::1", clusterIPs=["2001:db8::1"], ipFamilies=["IPv6"]),
+     "no IPv6", "with IPv6 addresses"),
     (named_port, 'has targetPort "htpp"', "Set targetPort to one of 8000, "),
     (pool_with_a_node, "192.0.2.3 is the address of node oak", "Replace"),
     (tainted_node, "node ash, which has the taint gpu and no speaker", "speaker.tolerations"),
@@ -475,7 +499,7 @@ def unschedulable(cluster):
     (lambda c: written_by(c, "steellb-controller"), "No speaker reports it", "kubectl logs"),
     (lambda c: sessions_down(c, ["fir"], "192.0.2.254", "connection reset by peer"), "but other nodes have one", "add fir as a neighbor"),
     (lambda c: sessions_down(c, list(IPS), "198.51.100.1", "no route to host"), "(no route to host)", "allow eBGP multihop on it"),
-    (lambda c: sessions_down(c, list(IPS), "198.51.100.1", "peer has AS 65001, expected 65010"), "65001, expected 65010", "AS numbers"),
+    (lambda c: sessions_down(c, list(IPS), "198.51.100.1", "peer has AS 65001, expected 65010"), "65001, expected 65010", "peerASN"),
     (lambda c: sessions_down(c, list(IPS), "192.0.2.254", "so " * 40 + "peer has AS 65001, expected 65010"), "65001, expected 65010", "AS"),
     (many_nodes, "No node is eligible: 100 nodes without a live speaker", "label"),
     (many_pods, "gets no reply from endpoint 198.18.254.2:80 on fir and others", "Check the Pod"),
@@ -533,8 +557,47 @@ def test_a_published_pod_that_cannot_start(cluster, status, state, words):
     assert cluster.ask("explain", "web", "-o", "json").json["announced"]
 
 
-def test_a_published_pod_crashes_while_another_one_serves(cluster):
+def ago(seconds):
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - seconds))
+
+
+@pytest.mark.parametrize(("restarts", "age", "reason", "state"), [
+    (7, 28, "Error", "broken"), (1, 3600, "Error", "untested"), (7, 3600, "Error", "untested"), (7, 28, "Unknown", "untested")])
+def test_a_container_that_runs_after_a_restart(cluster, restarts, age, reason, state):
     publish_before_serving(cluster, "resolved")
+    cluster.pod(container(state={"running": {}}, restartCount=restarts,
+                          lastState={"terminated": {"exitCode": 1, "reason": reason, "finishedAt": ago(age)}}))
+    cluster.expect(state, "exited with code 1" if state == "broken" else "its Pods are starting")
+
+
+@pytest.mark.parametrize("is_published", [False, True])
+def test_starting_pods_do_not_hide_a_crash(cluster, is_published):
+    cluster.service(nodes=())
+    if is_published:
+        publish_before_serving(cluster, "resolved")
+    for i in range(30):
+        cluster.pod(container(state={"waiting": {"reason": "ContainerCreating"}}), f"web-{i}")
+    cluster.pod({"containerStatuses": [CRASH_LOOP]}, "web-last")
+    cluster.expect("broken", "Pod web-last is in CrashLoopBackOff")
+
+
+@pytest.mark.parametrize(("reported", "written", "uid", "forbidden", "state"), [
+    (5, 5, "services-web", [], "broken"), (1800, 5, "services-web", [], "broken"), (1800, 900, "services-web", [], "healthy"),
+    (5, 5, "deleted", [], "healthy"), (5, 5, "services-web", ["/events"], "healthy")])
+def test_a_rival_whose_address_was_just_replaced(cluster, reported, written, uid, forbidden, state):
+    made = cluster.api.objects["services", "default", "web"]
+    made["metadata"].update(uid="services-web",
+                            managedFields=[{"manager": "steellb-controller", "subresource": "status", "time": ago(written)}])
+    cluster.api.put("events", {"apiVersion": "v1", "kind": "Event", "metadata": {"name": "web.1", "namespace": "default"},
+                               "involvedObject": {"namespace": "default", "name": "web", "uid": uid}, "lastTimestamp": ago(reported),
+                               "reason": "StatusConflict", "message": '"kube-vip" also writes the addresses of this Service.'})
+    cluster.api.forbidden = forbidden
+    assert ("another load balancer (kube-vip)" in cluster.expect(state)) == (state == "broken")
+
+
+@pytest.mark.parametrize("cause", ["resolved", "accepted"])
+def test_a_published_pod_crashes_while_another_one_serves(cluster, cause):
+    publish_before_serving(cluster, cause)
     both = endpoints("web", ["elm", "fir"])
     both["endpoints"][0]["conditions"] = {"ready": True, "serving": False}
     cluster.api.put("endpointslices", both)

@@ -370,7 +370,7 @@ NODISCARD static int read_workloads(struct cluster_reading *r, const char *servi
         workload_reading_new(r->access.client, r->input->plan, service, on_workloads, r);
     int code;
 
-    r->open += w != NULL;
+    r->open++;
     code = finish_round(r);
     workload_reading_free(w);
     return code;

@@ -57,6 +57,10 @@ static void want_service(struct workload_reading *r, const struct plan *p, size_
         want(r, LIST_NODE, node);
     if (plan_foreign_address(p, i) != NULL)
         want(r, LIST_SERVICE, s->service);
+    if (s->pool != NULL && s->pool->l2_count + s->pool->bgp_count == 0) {
+        want(r, LIST_L2_ADVERTISEMENTS, NULL);
+        want(r, LIST_BGP_ADVERTISEMENTS, NULL);
+    }
     if (is_ready)
         want(r, LIST_PROXIES, s->service);
     if (s->service->service.selector.count == 0)
@@ -138,6 +142,18 @@ static void start_next(struct slot *s)
         on_reply, s);
 }
 
+/* The Service itself shows whether its conflict goes on. */
+static void want_contested(struct workload_reading *r, const json_t *events)
+{
+    for (size_t i = 0; i < json_array_size(events) && i < DETAILED_MAX; i++) {
+        const json_t *about = workload_at(json_array_get(events, i), "involvedObject");
+        const struct object service = {.meta = {.namespace = workload_text(about, "namespace"),
+                                                .name = workload_text(about, "name")}};
+
+        want(r, LIST_SERVICE, &service);
+    }
+}
+
 static void on_reply(void *arg, const struct kube_reply *reply)
 {
     struct slot *s = arg;
@@ -148,6 +164,8 @@ static void on_reply(void *arg, const struct kube_reply *reply)
 
     if (json_is_array(json_object_get(list, "items")))
         json_object_set(r->lists, s->path, json_object_get(list, "items"));
+    if (str_eq(s->path, workloads_path(LIST_CONFLICTS, NULL, r->arena)))
+        want_contested(r, json_object_get(list, "items"));
     json_decref(list);
     s->fetch = NULL;
     r->open--;
@@ -166,10 +184,9 @@ struct workload_reading *workload_reading_new(struct kube_client *client, const 
 
     *r = (struct workload_reading){
         .arena = arena_new(), .client = client, .lists = json_object(), .done = done, .arg = arg};
+    want(r, LIST_CONFLICTS, NULL);
     if (!want_named(r, p, word))
         want_unhealthy(r, p);
-    if (r->count == 0)
-        return workload_reading_free(r);
     for (size_t i = 0; i < CONCURRENT; i++) {
         r->slots[i].reading = r;
         start_next(&r->slots[i]);

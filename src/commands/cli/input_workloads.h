@@ -9,7 +9,7 @@ struct workload_reading;
 
 /* Reads them for the Services that `word` names by name or IP, or else for all that are not known
  * to be healthy. The plan is not used after the call. `done` is called from the loop, and may free
- * the reading. Returns NULL if there is nothing to read. */
+ * the reading. */
 struct workload_reading *workload_reading_new(struct kube_client *client, const struct plan *p,
                                               const char *word,
                                               void (*done)(void *arg, json_t *lists_take),

@@ -66,6 +66,23 @@ static const struct problem *pod_problem(const json_t *pod, struct arena *a)
                        : NULL;
 }
 
+/* Among the Pods that have not ended, the first that fails, or else the first that is not ready. */
+static const json_t *worst_pod(const json_t *pods, struct arena *a)
+{
+    const json_t *unready = NULL;
+
+    for (size_t i = 0; i < json_array_size(pods); i++) {
+        const json_t *pod = json_array_get(pods, i);
+
+        if (has_ended(pod) || workload_pod_problem(pod, a) == NULL)
+            continue;
+        if (workload_pod_fails(pod))
+            return pod;
+        unready = unready != NULL ? unready : pod;
+    }
+    return unready;
+}
+
 static const json_t *first_live(const json_t *pods)
 {
     for (size_t i = 0; i < json_array_size(pods); i++) {
@@ -95,7 +112,8 @@ static void explain_no_pods(struct plan_steps *h, const struct view *v, const js
 
 static void explain_no_endpoints(struct plan_steps *h, const struct view *v, const json_t *pods)
 {
-    const json_t *pod = first_live(pods);
+    const json_t *worst = worst_pod(pods, h->arena),
+                 *pod = worst != NULL ? worst : first_live(pods);
     const char *node = workload_text(pod, "spec.nodeName");
 
     if (pod == NULL)
@@ -305,26 +323,19 @@ static bool has_serving(struct object_list slices)
 static void explain_starting(struct plan_steps *h, const struct view *v, const json_t *pods)
 {
     const struct endpoint *e = decide_starting_endpoint(v->slices);
+    const json_t *pod = e != NULL ? worst_pod(pods, h->arena) : NULL;
     struct evidence *to = &h->evidence;
+    const char *name;
 
     if (e == NULL)
         return;
-    for (size_t i = 0; to->failing == NULL && i < json_array_size(pods); i++) {
-        const json_t *pod = json_array_get(pods, i);
-        const char *why = has_ended(pod) ? NULL : workload_pod_problem(pod, h->arena);
-
-        if (why != NULL && workload_pod_fails(pod))
-            to->failing = plan_step_problem(h, "endpoint", MARK_BROKEN, pod_problem(pod, h->arena));
-        else if (why != NULL && to->starting == NULL)
-            to->starting =
-                PROBLEM(h->arena, POD_STARTING,
-                        arena_printf(h->arena, "Pod %s", workload_text(pod, "metadata.name")), why);
-    }
-    if (to->starting == NULL)
-        to->starting =
-            PROBLEM(h->arena, POD_STARTING,
-                    str_empty(e->pod) ? "an endpoint" : arena_printf(h->arena, "Pod %s", e->pod),
-                    "is not serving yet");
+    if (workload_pod_fails(pod))
+        to->failing = plan_step_problem(h, "endpoint", MARK_BROKEN, pod_problem(pod, h->arena));
+    name = pod != NULL ? workload_text(pod, "metadata.name") : e->pod;
+    to->starting =
+        PROBLEM(h->arena, POD_STARTING,
+                str_empty(name) ? "an endpoint" : arena_printf(h->arena, "Pod %s", name),
+                pod != NULL ? workload_pod_problem(pod, h->arena) : "is not serving yet");
     to->lacks_serving = !has_serving(v->slices);
 }
 

@@ -431,7 +431,11 @@ static bool explain_rival(struct plan_steps *h, const struct view *v)
             ? service_status_writer(workloads_object(v->plan, LIST_SERVICE, v->service, h->arena))
             : NULL;
 
-    if (writer == NULL || str_eq(writer, "steellb-controller") || str_eq(writer, "controller"))
+    if (writer == NULL || str_eq(writer, "steellb-controller") || str_eq(writer, "controller")) {
+        writer = workloads_rival(v->plan, v->service, h->arena);
+        address = "other addresses";
+    }
+    if (writer == NULL)
         return false;
     h->evidence.obstacle = plan_step_problem(h, "now", MARK_BROKEN,
                                              PROBLEM(h->arena, STATUS_CONFLICT, writer, address));
@@ -450,7 +454,7 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
     const struct problem *split;
 
     if (p->is_listed[OBJ_SERVICE] && v->service->service.ingress_count == 0) {
-        if (v->verdict->addr_count > 0)
+        if (v->verdict->addr_count > 0 && !explain_rival(h, v))
             explain_unassigned(h, p);
         return;
     }

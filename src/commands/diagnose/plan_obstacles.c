@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "diagnose/plan_obstacles.h"
 
+#include "base/similar.h"
 #include "diagnose/workloads.h"
 
 #include <string.h>
@@ -26,22 +27,43 @@ static const struct problem *full_pool(const struct plan *p, const char *name, s
 const struct problem *plan_why_pending(const struct view *v, struct arena *a)
 {
     const struct object_list pools = store_list(v->plan->store, OBJ_IP_ADDRESS_POOL);
+    const size_t events = v->verdict->event_count;
+    const struct ipam_reason last =
+        events > 0 ? v->verdict->events[events - 1].why : (struct ipam_reason){0};
+    const char *remedy = v->remedy != NULL ? v->remedy : "see the Events of the Service";
     CLEANUP(text_done) struct text why = {0};
 
-    if (v->plan->cfg->pool_count == 0 && pools.count > 0)
-        return PROBLEM(a, POOL_ELSEWHERE, pools.items[0]->meta.name, pools.items[0]->meta.namespace,
-                       v->plan->namespace);
+    for (size_t i = 0; i < pools.count; i++) {
+        if (v->plan->cfg->pool_count == 0 ||
+            (last.code == IPAM_UNKNOWN_POOL && str_eq(last.text, pools.items[i]->meta.name)))
+            return PROBLEM(a, POOL_ELSEWHERE, pools.items[i]->meta.name,
+                           pools.items[i]->meta.namespace, v->plan->namespace, "IPAddressPool");
+    }
     if (v->plan->cfg->pool_count == 0)
         return PROBLEM(a, NO_POOL, v->plan->namespace);
     if (v->full_pool != NULL)
         return full_pool(v->plan, v->full_pool, a);
-    if (v->verdict->event_count > 0)
-        ipam_reason_text(&why, &v->verdict->events[v->verdict->event_count - 1].why);
-    return PROBLEM(a, NO_ADDRESS, why.len > 0 ? text_str(&why) : v->why_pending,
-                   v->remedy != NULL ? v->remedy : "see the Events of the Service");
+    for (size_t i = 0; last.code == IPAM_EXHAUSTED && i < last.tried_count; i++) {
+        if (last.tried[i].why == IPAM_TRY_NO_FAMILY && last.tried[i].family != IP_NONE)
+            remedy = arena_printf(a, "request a pool with %s addresses, or add one",
+                                  last.tried[i].family == IP_V4 ? "IPv4" : "IPv6");
+    }
+    if (events > 0)
+        ipam_reason_text(&why, &last);
+    return PROBLEM(a, NO_ADDRESS, why.len > 0 ? text_str(&why) : v->why_pending, remedy);
 }
 
 /* --- no node --- */
+
+/* Whether a name is that of another pool, or a misspelling of it. */
+static bool means_other_pool(const struct view *v, const char *name)
+{
+    struct nearest n = {.to = name};
+
+    for (size_t i = 0; i < v->plan->cfg->pool_count; i++)
+        nearest_consider(&n, v->plan->cfg->pools[i].name);
+    return n.name != NULL && !str_eq(n.name, v->pool);
+}
 
 /* An advertisement that was copied from elsewhere still names the pool that it had there. */
 static const struct problem *unknown_pool(const struct view *v, enum object_kind kind,
@@ -56,9 +78,31 @@ static const struct problem *unknown_pool(const struct view *v, enum object_kind
 
         for (size_t k = 0; str_eq(o->meta.namespace, v->plan->namespace) && k < names->count; k++) {
             if (store_find(v->plan->store, OBJ_IP_ADDRESS_POOL, v->plan->namespace,
-                           names->items[k]) == NULL)
+                           names->items[k]) == NULL &&
+                !means_other_pool(v, names->items[k]))
                 return PROBLEM(a, UNKNOWN_POOL, v->pool, object_kind_name(kind), o->meta.name,
                                names->items[k]);
+        }
+    }
+    return NULL;
+}
+
+/* An advertisement that would cover the pool if it were in our namespace. */
+static const struct problem *stray_advertisement(const struct view *v, struct arena *a)
+{
+    for (enum workload_list list = LIST_L2_ADVERTISEMENTS; list <= LIST_BGP_ADVERTISEMENTS;
+         list++) {
+        const json_t *all = workloads_list(v->plan, list, NULL, a);
+
+        for (size_t i = 0; i < json_array_size(all); i++) {
+            const json_t *o = json_array_get(all, i),
+                         *pools = workload_at(o, "spec.ipAddressPools");
+            const char *namespace = workload_text(o, "metadata.namespace");
+
+            if (!str_eq(namespace, v->plan->namespace) &&
+                (json_array_size(pools) == 0 || workload_array_has(pools, v->pool)))
+                return PROBLEM(a, POOL_ELSEWHERE, workload_text(o, "metadata.name"), namespace,
+                               v->plan->namespace, workload_text(o, "kind"));
         }
     }
     return NULL;
@@ -107,6 +151,7 @@ const struct problem *plan_why_unannounced(const struct view *v, struct arena *a
     if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE && node != NULL)
         return problem_with(without_speaker(v->plan, node, a), p->cause, a);
     if (p != NULL && p->code == PROBLEM_NO_ADVERTISEMENT &&
+        (closer = stray_advertisement(v, a)) == NULL &&
         (closer = unknown_pool(v, OBJ_L2_ADVERTISEMENT, a)) == NULL)
         closer = unknown_pool(v, OBJ_BGP_ADVERTISEMENT, a);
     return closer != NULL ? closer : p;

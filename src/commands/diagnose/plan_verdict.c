@@ -94,7 +94,10 @@ static struct service_verdict unannounced(const struct evidence *e, struct arena
         return stated(e, SERVICE_UNTESTED, " has an address from another load balancer", e->foreign,
                       a);
     if (e->obstacle != NULL)
-        return broken(e, " is not announced", e->obstacle, a);
+        return broken(e,
+                      e->obstacle->code == PROBLEM_STATUS_CONFLICT ? " does not keep its address"
+                                                                   : " is not announced",
+                      e->obstacle, a);
     if (e->config_error != NULL && e->idle == NULL && no_endpoints == NULL)
         return broken(e, " is not announced", e->config_error, a);
     if (e->unassigned != NULL)
@@ -266,8 +269,8 @@ static bool is_starting(const struct evidence *e, const struct witnessed *worst)
     if (e->starting == NULL || e->defect != NULL || e->partial_defect != NULL ||
         e->own_cause != NULL)
         return false;
-    return worst == NULL ||
-           (worst->finding.cause != CAUSE_ACCEPTED && may_be_the_pods(&worst->finding));
+    return worst == NULL || ((worst->finding.cause != CAUSE_ACCEPTED || e->failing != NULL) &&
+                             may_be_the_pods(&worst->finding));
 }
 
 /* --- a Service without a known failure --- */

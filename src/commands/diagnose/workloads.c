@@ -1,9 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "diagnose/workloads.h"
 
+#include "base/duration.h"
+#include "base/mono.h"
 #include "model/service_parts.h"
 
 #include <string.h>
+#include <time.h>
+
+enum {
+    CONFLICT_S = 60, /* the controller forgets a rival after this time */
+    BACKOFF_S = 600, /* the kubelet forgets the crashes of a container that runs this long */
+};
 
 /* The API server allows only characters in labels that a query may contain. */
 static const char *pods_path(const struct object *service, struct arena *a)
@@ -14,8 +22,8 @@ static const char *pods_path(const struct object *service, struct arena *a)
     for (size_t i = 0; i < selector->count; i++)
         text_printf(&t, "%s%s%%3D%s", i > 0 ? "," : "", selector->items[i].key,
                     selector->items[i].value);
-    return arena_printf(a, "/api/v1/namespaces/%s/pods?limit=20&labelSelector=%s",
-                        service->meta.namespace, text_str(&t));
+    return arena_printf(a, "/api/v1/namespaces/%s/pods?labelSelector=%s", service->meta.namespace,
+                        text_str(&t));
 }
 
 const char *workloads_path(enum workload_list list, const struct object *service, struct arena *a)
@@ -23,6 +31,12 @@ const char *workloads_path(enum workload_list list, const struct object *service
     switch (list) {
     case LIST_PROXIES:
         return "/api/v1/namespaces/kube-system/pods?labelSelector=k8s-app%3Dkube-proxy";
+    case LIST_CONFLICTS:
+        return "/api/v1/events?fieldSelector=reason%3DStatusConflict";
+    case LIST_L2_ADVERTISEMENTS:
+        return "/apis/metallb.io/v1beta1/l2advertisements";
+    case LIST_BGP_ADVERTISEMENTS:
+        return "/apis/metallb.io/v1beta1/bgpadvertisements";
     case LIST_DEPLOYMENTS:
         return arena_printf(a, "/apis/apps/v1/namespaces/%s/deployments", service->meta.namespace);
     case LIST_STATEFUL_SETS:
@@ -82,6 +96,39 @@ const char *workload_text(const json_t *o, const char *path)
     return text != NULL ? text : "";
 }
 
+/* The seconds since the time at that path. A missing time is long ago. */
+static int64_t age_of(const json_t *o, const char *path)
+{
+    int64_t ns;
+
+    return time(NULL) - (timestamp_parse(&ns, workload_text(o, path)) ? ns / NS_PER_SEC : 0);
+}
+
+/* The controller sends one Event for a whole conflict, which lasts while the status is written. */
+const char *workloads_rival(const struct plan *p, const struct object *service, struct arena *a)
+{
+    const json_t *events = workloads_list(p, LIST_CONFLICTS, NULL, a), *event = NULL, *writes;
+    const char *message;
+    bool is_recent;
+
+    for (size_t i = 0; i < json_array_size(events); i++) {
+        if (str_eq(workload_text(json_array_get(events, i), "involvedObject.uid"),
+                   service->meta.uid))
+            event = json_array_get(events, i);
+    }
+    if (event == NULL)
+        return NULL;
+    is_recent = age_of(event, "lastTimestamp") < CONFLICT_S;
+    writes = workload_at(workloads_object(p, LIST_SERVICE, service, a), "metadata.managedFields");
+    for (size_t i = 0; i < json_array_size(writes); i++)
+        is_recent |= str_eq(workload_text(json_array_get(writes, i), "subresource"), "status") &&
+                     age_of(json_array_get(writes, i), "time") < CONFLICT_S;
+    if (!is_recent)
+        return NULL;
+    message = workload_text(event, "message"); /* all releases begin it with the quoted name */
+    return *message == '"' ? arena_strndup(a, message + 1, strcspn(message + 1, "\"")) : "unknown";
+}
+
 /* --- selectors --- */
 
 const json_t *workload_pod_container(const json_t *pod, size_t i)
@@ -103,7 +150,7 @@ bool workload_has_labels(const json_t *labels, const struct label_set *wanted)
     return true;
 }
 
-static bool array_has(const json_t *array, const char *text)
+bool workload_array_has(const json_t *array, const char *text)
 {
     for (size_t i = 0; text != NULL && i < json_array_size(array); i++) {
         if (str_eq(json_string_value(json_array_get(array, i)), text))
@@ -118,7 +165,7 @@ static bool expression_holds(const json_t *e, const json_t *labels)
     const char *op = workload_text(e, "operator");
 
     if (str_eq(op, "In") || str_eq(op, "NotIn"))
-        return array_has(workload_at(e, "values"), value) == str_eq(op, "In");
+        return workload_array_has(workload_at(e, "values"), value) == str_eq(op, "In");
     return (value != NULL) == str_eq(op, "Exists");
 }
 
@@ -142,11 +189,21 @@ static bool selects(const json_t *selector, const json_t *labels)
 
 bool workload_is_restricted(const json_t *pod, const json_t *policy)
 {
-    return array_has(workload_at(policy, "spec.policyTypes"), "Ingress") &&
+    return workload_array_has(workload_at(policy, "spec.policyTypes"), "Ingress") &&
            selects(workload_at(policy, "spec.podSelector"), workload_at(pod, "metadata.labels"));
 }
 
 /* --- the conditions of a Pod --- */
+
+/* A container in a crash loop also runs for a moment after each restart. */
+static bool keeps_restarting(const json_t *status)
+{
+    const int64_t ended = age_of(status, "lastState.terminated.finishedAt");
+
+    return !json_is_true(workload_at(status, "ready")) &&
+           json_integer_value(workload_at(status, "restartCount")) > 1 && ended < BACKOFF_S &&
+           !str_eq(workload_text(status, "lastState.terminated.reason"), "Unknown"); /* a reboot */
+}
 
 /* The status of a container that crashes or cannot start, or NULL. */
 static const json_t *failed_container(const json_t *pod)
@@ -159,6 +216,7 @@ static const json_t *failed_container(const json_t *pod)
             const char *waiting = workload_text(status, "state.waiting.reason");
 
             if (json_integer_value(workload_at(status, "state.terminated.exitCode")) != 0 ||
+                keeps_restarting(status) ||
                 (*waiting != '\0' && !str_eq(waiting, "ContainerCreating") &&
                  !str_eq(waiting, "PodInitializing")))
                 return status;
@@ -176,8 +234,10 @@ static const char *container_problem(const json_t *status, const json_t *spec, s
 {
     const char *name = workload_text(status, "name");
     const char *waiting = workload_text(status, "state.waiting.reason");
-    const json_t *end = workload_at(
-        status, str_eq(waiting, "CrashLoopBackOff") ? "lastState.terminated" : "state.terminated");
+    const bool is_looping =
+        str_eq(waiting, "CrashLoopBackOff") || (*waiting == '\0' && keeps_restarting(status));
+    const json_t *end =
+        workload_at(status, is_looping ? "lastState.terminated" : "state.terminated");
 
     if (json_is_true(workload_at(status, "ready")))
         return NULL;
@@ -186,8 +246,8 @@ static const char *container_problem(const json_t *status, const json_t *spec, s
                             waiting);
     if (end != NULL)
         return arena_printf(a, "%s: container %s exited with code %d (%s)",
-                            *waiting != '\0' ? "is in CrashLoopBackOff" : "has crashed or exited",
-                            name, (int)json_integer_value(workload_at(end, "exitCode")),
+                            is_looping ? "is in CrashLoopBackOff" : "has crashed or exited", name,
+                            (int)json_integer_value(workload_at(end, "exitCode")),
                             workload_text(end, "reason"));
     if (str_eq(waiting, "ContainerCreating") || str_eq(waiting, "PodInitializing"))
         return arena_printf(a, "is still starting (%s)", waiting);

@@ -12,15 +12,18 @@
 
 enum workload_list {
     LIST_PROXIES,
+    LIST_CONFLICTS,         /* the StatusConflict Events of all Services */
+    LIST_L2_ADVERTISEMENTS, /* of all namespaces */
+    LIST_BGP_ADVERTISEMENTS,
     LIST_DEPLOYMENTS,
     LIST_STATEFUL_SETS,
     LIST_POLICIES,
     LIST_SERVICE, /* the model does not keep the names of target ports */
     LIST_NODE,    /* nor the taints of a Node, which is passed as `service` */
-    LIST_PODS,    /* a sample of those that the Service selects */
+    LIST_PODS,    /* those that the Service selects */
 };
 
-/* `service` may be NULL for LIST_PROXIES. */
+/* `service` may be NULL for the lists before LIST_DEPLOYMENTS. */
 const char *workloads_path(enum workload_list list, const struct object *service, struct arena *a);
 /* The items, or NULL if the list was not read. */
 const json_t *workloads_list(const struct plan *p, enum workload_list list,
@@ -33,9 +36,13 @@ const json_t *workloads_object(const struct plan *p, enum workload_list list,
 const json_t *workload_at(const json_t *o, const char *path);
 const char *workload_text(const json_t *o, const char *path);
 
+/* The load balancer that keeps overwriting the status of the Service, or NULL. */
+const char *workloads_rival(const struct plan *p, const struct object *service, struct arena *a);
+
 /* The containers of a Pod, then its init containers, which may be sidecars; NULL after the last. */
 const json_t *workload_pod_container(const json_t *pod, size_t i);
 
+bool workload_array_has(const json_t *array, const char *text);
 bool workload_has_labels(const json_t *labels, const struct label_set *wanted);
 /* Whether the NetworkPolicy selects the Pod and limits its incoming traffic. */
 bool workload_is_restricted(const json_t *pod, const json_t *policy);

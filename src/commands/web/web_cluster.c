@@ -188,7 +188,9 @@ static void on_workloads(void *arg, json_t *lists_take)
     c->reading = workload_reading_free(c->reading);
     json_decref(c->workloads);
     c->source.in.plan->workloads = c->workloads = lists_take;
-    if (has_changed)
+    /* A conflict ends without a change of any object. */
+    if (has_changed ||
+        json_array_size(workloads_list(c->source.in.plan, LIST_CONFLICTS, NULL, NULL)) > 0)
         note_change(c);
 }
 
@@ -200,8 +202,6 @@ static void read_workloads(struct cluster_source *c)
     c->has_new_plan = false;
     c->read_at = c->checks;
     c->reading = workload_reading_new(c->access.client, c->source.in.plan, "", on_workloads, c);
-    if (c->reading == NULL && c->workloads != NULL) /* they would be stale at the next failure */
-        json_object_clear(c->workloads);
 }
 
 static void read_workloads_if_due(struct cluster_source *c)
