@@ -68,6 +68,19 @@ def test_each_pod_gets_its_share(site):
     assert not warnings(site)
 
 
+def test_a_node_with_a_new_pod_waits_for_its_proxy(idle):
+    """Its proxy may still lead to the Pod that the new one replaces."""
+    idle.place({OWNER: 1, THIRD: 1})
+    idle.start(flags=(*FLAGS, "--wait-for-proxy=60s"))
+    idle.until_active()
+    idle.until_used(OWNER, THIRD)
+    idle.place({OWNER: 1, TARGET: 1, THIRD: 20})
+    until(lambda: all(idle.shares(100, ip)[THIRD] > 80 for ip in VIPS), PATIENCE, "the new weights")
+    assert not any(idle.shares(500, ip)[TARGET] for ip in VIPS)
+    idle.place({TARGET: 1})
+    idle.until_used(TARGET)
+
+
 def test_an_endpoint_in_two_slices_counts_once(site):
     copies = site.slices({TARGET: 20})
     for copy in copies:

@@ -9,6 +9,8 @@
 #include "relay/relay.h"
 #include "speaker/speaker_int.h"
 
+#include <string.h>
+
 /* --- reports --- */
 
 /* Sets *ret_target if the obstacle does not concern all other nodes. */
@@ -77,6 +79,50 @@ static bool is_first_live_node(const struct speaker *sp)
     return false;
 }
 
+/* The nodes with ready Pods, sorted by name, and when each one's proxy can be relied on. */
+struct newcomers {
+    struct string_list nodes;
+    struct mono *until; /* unset: it has had Pods from the start */
+};
+
+static struct newcomers newcomers_of(const struct speaker *sp, const struct balance_targets *t,
+                                     const struct newcomers *old, struct mono now)
+{
+    const struct newcomers n = {sharer_copy_names(t->nodes, sp->sharers.arena),
+                                arena_calloc(sp->sharers.arena, t->nodes.count, sizeof(*n.until))};
+
+    for (size_t i = 0, k = 0; old != NULL && i < n.nodes.count; i++) {
+        while (k < old->nodes.count && strcmp(old->nodes.items[k], n.nodes.items[i]) < 0)
+            k++;
+        n.until[i] = k < old->nodes.count && str_eq(old->nodes.items[k], n.nodes.items[i])
+                         ? old->until[k]
+                         : mono_add(now, sp->options->proxy_wait_ns);
+    }
+    return n;
+}
+
+/* The proxy of a node with a new Pod may still send connections to the previous Pod, which has
+ * exited. So the node gets none for --wait-for-proxy, if another one can take them. */
+static void omit_newcomers(struct speaker *sp, struct balance_targets *t, const struct newcomers *n,
+                           struct mono now)
+{
+    bool has_other = false;
+    size_t count = 0;
+
+    for (size_t i = 0; i < t->nodes.count; i++)
+        has_other = has_other || (t->is_fit[i] && !mono_before(now, n->until[i]));
+    for (size_t i = 0; i < t->nodes.count; i++) {
+        if (has_other && mono_before(now, n->until[i])) {
+            sp->sharers.switch_at = mono_earlier(sp->sharers.switch_at, n->until[i]);
+            continue;
+        }
+        t->nodes.items[count] = t->nodes.items[i];
+        t->pods[count] = t->pods[i];
+        t->is_fit[count++] = t->is_fit[i];
+    }
+    t->nodes.count = count;
+}
+
 static struct relay_share share_of(const struct speaker *sp, const struct decide_service *d,
                                    const struct ip *ip, const struct balance_targets *t)
 {
@@ -128,10 +174,15 @@ static size_t add_balancer(struct speaker *sp, const struct decide_service *d,
     (void)map_put_str(&sp->sharers.balancers, key, b); /* it is new */
     if (!d->is_balanced)
         return 0;
+    b->newcomers = arena_calloc(kept, d->addr_count, sizeof(*b->newcomers));
     for (size_t i = 0; i < d->addr_count; i++) {
-        const struct balance_targets t =
+        const bool is_known = old != NULL && old->is_balanced && i < old->ip_count;
+        const struct mono now = mono_now();
+        struct balance_targets t =
             decide_balance_targets(&sp->config.world, d, &l2, d->addrs[i].family, a);
 
+        b->newcomers[i] = newcomers_of(sp, &t, is_known ? &old->newcomers[i] : NULL, now);
+        omit_newcomers(sp, &t, &b->newcomers[i], now);
         ret[i] = share_of(sp, d, &d->addrs[i], &t);
     }
     b->others = others_of(&ret[0], kept);

@@ -210,7 +210,8 @@ struct balancer {
     const char *key;
     const struct ip *ips;
     size_t ip_count;
-    struct string_list others; /* the fit targets, except for this node */
+    struct string_list others;   /* the fit targets, except for this node */
+    struct newcomers *newcomers; /* one for each IP, if it is balanced */
     bool is_balanced;
     const char *unbalanced; /* as in struct decide_service */
     bool is_reporter;       /* no node announces it in Layer 2, so this one sends the Event */
