@@ -264,6 +264,12 @@ static struct pod_results connect_to_pods(const struct testing *t, const char *n
     return r;
 }
 
+static bool may_get_connections(const struct testing *t, const char *from, const char *pod_node)
+{
+    return !decide_is_local(t->service) || str_eq(pod_node, from) ||
+           (t->service->is_balanced && !node_reports_is_lost(&t->plan->reports, pod_node));
+}
+
 static size_t choose_pods(struct pod_port ret[POD_PORTS_MAX], const struct testing *t,
                           const char *node, const struct finding *f)
 {
@@ -276,8 +282,7 @@ static size_t choose_pods(struct pod_port ret[POD_PORTS_MAX], const struct testi
     for (size_t i = 0; i < total; i++) {
         for (size_t k = 0; k < t->target_count && count < POD_PORTS_MAX; k++) {
             if (all[i].service_port == t->targets[k].port &&
-                (!decide_is_local(t->service) || t->service->is_balanced ||
-                 str_eq(all[i].node, node)))
+                may_get_connections(t, node, all[i].node))
                 ret[count++] = all[i];
         }
     }
@@ -290,8 +295,10 @@ static const struct problem *pod_problem(const struct testing *t, const char *no
 {
     const struct pod_port *pod = r->failed;
     const char *name = plan_endpoint_name(t->service->slices, pod->ip, pod->port, t->arena);
+    const bool can_ask =
+        !str_eq(pod->node, node) && !node_reports_is_lost(&t->plan->reports, pod->node);
     const struct pod_results own =
-        str_eq(pod->node, node) ? (struct pod_results){0} : connect_to_pods(t, pod->node, pod, 1);
+        can_ask ? connect_to_pods(t, pod->node, pod, 1) : (struct pod_results){0};
 
     if (own.passed > 0)
         return PROBLEM(t->arena, POD_NETWORK, node, name, pod->node);
@@ -337,8 +344,7 @@ static void test_pods(const struct testing *t, const char *node, struct finding 
             (f->problem == NULL || f->problem->code == PROBLEM_POD_SILENT ||
              f->problem->code == PROBLEM_NODE_DROPS_SOME || f->tried == 0))
             f->problem = p;
-        if (f->problem != NULL && f->problem->code == PROBLEM_PASSED_ON &&
-            p->code == PROBLEM_POD_UNREACHABLE)
+        if (f->problem != NULL && f->problem->code == PROBLEM_PASSED_ON)
             f->problem = p;
     } else if (r.refused == 0) {
         t->steps->evidence.doubt = p;
