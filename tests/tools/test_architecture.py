@@ -20,7 +20,7 @@ def rows(text):
 
 
 def files_of(name):
-    return list(SRC.glob("*/" + name + ("" if name.endswith((".c", ".h", ".build")) else ".[ch]")))
+    return list(SRC.glob("*/" + name + ("" if name.endswith((".c", ".h", ".def", ".build")) else ".[ch]")))
 
 
 def test_every_module_has_a_row():
