@@ -104,7 +104,7 @@ static int64_t age_of(const json_t *o, const char *path)
     return time(NULL) - (timestamp_parse(&ns, workload_text(o, path)) ? ns / NS_PER_SEC : 0);
 }
 
-/* The controller sends one Event for a whole conflict, which lasts while the status is written. */
+/* The controller rarely repeats the Event. A conflict lasts while the status is written. */
 const char *workloads_rival(const struct plan *p, const struct object *service, struct arena *a)
 {
     const json_t *events = workloads_list(p, LIST_CONFLICTS, NULL, a), *event = NULL, *writes;

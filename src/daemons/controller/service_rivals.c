@@ -20,12 +20,13 @@ enum {
 #define FIRST_PAUSE_NS NS_PER_SEC
 #define REPLY_NS (250 * NS_PER_MS) /* a change this soon after our write is a reply to it */
 #define QUIET_NS (60 * NS_PER_SEC)
+#define REPEAT_NS (1800 * NS_PER_SEC) /* an Event lasts an hour, and `explain` looks for it */
 
 struct rival {
     struct service_rivals *owner;
     unsigned changes; /* since the last quiet period */
     unsigned replies; /* changes in a row that have followed our write at once */
-    struct mono last;
+    struct mono last, reported;
     bool is_servicelb;     /* it writes when endpoints change, and never in reply to us */
     bool is_asking;        /* reading the Service for the manager's name */
     char *namespace, *uid; /* owned */
@@ -198,6 +199,9 @@ void service_rivals_note(struct service_rivals *r, const struct object *service,
         v->replies = 0;
     v->changes++;
     v->last = now;
-    if (v->changes == MANUAL_CHANGES + 1 && !v->is_asking)
-        ask(v);
+    if (v->changes <= MANUAL_CHANGES || v->is_asking ||
+        (v->changes > MANUAL_CHANGES + 1 && mono_sub(now, v->reported) < REPEAT_NS))
+        return;
+    v->reported = now;
+    ask(v);
 }

@@ -246,6 +246,18 @@ static void tells_once(void **state)
     assert_null(strstr(text_str(&seen.told) + 1, "web StatusConflict"));
 }
 
+static void tells_again_before_the_event_expires(void **state)
+{
+    struct fixture *f = *state;
+
+    while (change(f) < 4)
+        ;
+    answer(MANAGED(ENTRY("kube-vip", "2026-01-02T00:00:00Z", ADDRESSES)));
+    for (int64_t seconds = 0; seconds < 3000;)
+        seconds += change(f);
+    assert_int_equal(seen.asked, 2);
+}
+
 int main(void)
 {
 #define RIVALS_TEST(fn) cmocka_unit_test_setup_teardown(fn, set_up, tear_down)
@@ -257,6 +269,7 @@ int main(void)
         RIVALS_TEST(forgets),
         RIVALS_TEST(names_the_writer),
         RIVALS_TEST(tells_once),
+        RIVALS_TEST(tells_again_before_the_event_expires),
     };
 
     log_set_silent();
