@@ -176,6 +176,7 @@ foreach name, deps : {
   'decide/weights': [decide_fixture],
   'decide/yields': [decide_fixture, decide],
   'diagnose/plan_path': [diagnose, manifest],
+  'diagnose/plan_verdict': [diagnose],
   'diagnose/releases': [diagnose],
   'diagnose/earlier_report': [diagnose],
   'diagnose/reported': [diagnose],

@@ -391,7 +391,8 @@ static void add_notes(struct service_verdict *v, const struct evidence *e, struc
         add_note(
             v,
             "The test sent no data. If large responses hang, check the MTU, or run this command while a client is trying");
-    add_note(v, e->unused_ports);
+    if (v->state != SERVICE_DEGRADED) /* the one probe of a port may have been unlucky */
+        add_note(v, e->unused_ports);
     if (v->announced && e->source_ranges != NULL &&
         (v->problem == NULL || v->problem->code != PROBLEM_SOURCE_RANGES))
         add_note(v, arena_printf(a, "Only clients in %s may connect (loadBalancerSourceRanges)",

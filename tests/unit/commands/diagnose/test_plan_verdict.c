@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/macro.h"
+#include "diagnose/plan_verdict.h"
+
+/* If only some Pods fail, the one probe of a port may have reached such a Pod. */
+static void calls_no_port_of_a_degraded_service_unused(void **state)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    struct evidence e = {.service = "default/web",
+                         .planned = "192.0.2.1 by oak on Layer 2",
+                         .unused_ports = "Port 443 is unused"};
+    struct service_verdict v = verdict_of(&e, a);
+
+    (void)state;
+    assert_non_null(strstr(v.text, e.unused_ports));
+
+    e.partial_defect = PROBLEM(a, NO_TCP_PORT, "UDP");
+    v = verdict_of(&e, a);
+    assert_int_equal(v.state, SERVICE_DEGRADED);
+    assert_null(strstr(v.text, e.unused_ports));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(calls_no_port_of_a_degraded_service_unused),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
