@@ -222,6 +222,7 @@ foreach name, deps : {
   'l2/l2': [l2],
   'l2/arp_responder': [l2],
   'l2/arp': [l2],
+  'l2/arp_budget': [l2],
   'l2/arp_wire': [l2],
   'l2/l2_burst': [l2],
   'l2/l2_guard': [whole['l2/fake_responders'], whole['net/fake_addr_filter'], fake_link, l2],

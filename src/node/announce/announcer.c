@@ -88,13 +88,16 @@ static bool find_link_hosts(void *arg, struct ip ip, const char *owner, struct l
     return a->membership != NULL && link_hosts_find(ret, &q);
 }
 
-static void on_complaint(void *arg, uint32_t announcer, struct ip ip, uint16_t port)
+/* With --gratuitous-arp-rate, a node needs up to a second for each IPv4 address that it takes. */
+static void on_complaint(void *arg, uint32_t announcer, struct ip ip, uint16_t port,
+                         bool may_be_early)
 {
     const struct announcer *a = arg;
 
     if (a->reachability != NULL && !a->shutdown.is_leaving)
         reachability_complain(a->reachability,
-                              announcer != 0 ? node_of_hash(a->cfg, announcer) : NULL, ip, port);
+                              announcer != 0 ? node_of_hash(a->cfg, announcer) : NULL, ip, port,
+                              may_be_early && ip.family == IP_V4 && a->options.gratuitous_rate > 0);
 }
 
 /* If the L2Advertisement excludes the interface of the IP's subnet, silence there is no fault of
@@ -627,6 +630,11 @@ static struct reachability *new_reachability(struct announcer *a)
     return reachability_new(&how);
 }
 
+static struct mono take_arp_turn(void *l2, uint32_t ifindex, enum arp_use use, struct ip target)
+{
+    return l2_take_arp_turn(l2, ifindex, use, target);
+}
+
 NODISCARD static int open_monitor(struct announcer *a, struct err *err)
 {
     const struct monitor_options how = {
@@ -663,7 +671,7 @@ NODISCARD static int open_monitor(struct announcer *a, struct err *err)
     a->tools.interfaces = l2_interfaces(a->l2);
     a->tools.prober = prober_new(a->options.base);
     if (a->options.gratuitous_rate > 0)
-        prober_pace_all_arp(a->tools.prober);
+        prober_pace_all_arp(a->tools.prober, take_arp_turn, a->l2);
     mac_owners.tools = conflicts.tools = &a->tools;
     conflicts.mac_owners = a->mac_owners = mac_owners_new(&mac_owners);
     if (how.interval_ns == 0)

@@ -58,7 +58,8 @@ static void stop_asking(struct monitor *m, const struct watched *w)
 static void complain(const struct monitor *m, const struct watched *w, uint16_t port)
 {
     if (w->complaints >= (port == 0 ? COMPLAIN_OF_LINK : COMPLAIN_OF_PORTS))
-        m->options.complain(m->options.arg, w->is_steady ? 0 : w->announcer, w->ip, port);
+        m->options.complain(m->options.arg, w->is_steady ? 0 : w->announcer, w->ip, port,
+                            w->is_awaited && w->scheduled.failures < SCHEDULE_FAILURES - 1);
 }
 
 /* Frees `asking`. */
@@ -219,6 +220,7 @@ static enum cause note_result(struct asking *asking, struct observation *o)
     if (o->announcer_hash != 0)
         w->last_hop = o->announcer_hash;
     w->was_resolved = w->was_resolved || f->station_count > 0;
+    w->is_awaited = w->is_awaited && f->station_count == 0;
     if (f->result == PROBE_ANSWERS || f->result == PROBE_RESET)
         w->answered |= UINT64_C(1) << asking->port;
     if (f->result == PROBE_ANSWERS)
@@ -345,8 +347,15 @@ static void on_timer(void *arg)
     struct monitor *m = arg;
     const struct mono now = mono_now(), due = schedule_due(&m->schedule);
     const bool is_early = mono_before(now, due) && mono_sub(due, now) <= MEMBERSHIP_EARLY_NS;
-    struct scheduled *next = schedule_next(&m->schedule, is_early ? due : now);
+    const struct mono busy_until = prober_busy_until(m->tools.prober);
+    struct scheduled *next;
 
+    /* Queued probes would leave back to back, regardless of the turns of their nodes. */
+    if (mono_is_set(busy_until) && mono_before(now, busy_until)) {
+        timer_at(&m->timer, busy_until);
+        return;
+    }
+    next = schedule_next(&m->schedule, is_early ? due : now);
     if (next != NULL)
         ask(m, (struct watched *)next);
     arm(m);
@@ -402,6 +411,7 @@ static void update(struct monitor *m, struct watched *w, const struct monitor_wi
     if (w->traced != NULL)
         traced_hint(w->traced, HINT_MOVED, 0);
     w->is_routed = wish->is_routed;
+    w->is_awaited = true;
     stop_asking(m, w);
     schedule_add(&m->schedule, &w->scheduled, at, now);
 }

@@ -69,8 +69,9 @@ struct monitor_options {
     bool (*link_hosts)(void *arg, struct ip ip, const char *owner, struct link_hosts *ret);
     void (*changed)(void *arg, const void *holder, const struct monitor_change *change);
     /* As monitor_wish.complaints asks. `announcer`: 0 if the node may be another than that of the
-     * wish. `port`: 0 for ARP or NDP. */
-    void (*complain)(void *arg, uint32_t announcer, struct ip ip, uint16_t port);
+     * wish. `port`: 0 for ARP or NDP. `may_be_early`: the address is new or has moved, and its node
+     * may not have announced it yet. */
+    void (*complain)(void *arg, uint32_t announcer, struct ip ip, uint16_t port, bool may_be_early);
     /* For hop tests, which are off if `node` is NULL. */
     const char *node;              /* ours */
     struct membership *membership; /* may be NULL */

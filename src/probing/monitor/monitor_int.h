@@ -30,6 +30,7 @@ struct watched {
     bool is_turn_of_hop : 1;
     bool is_routed : 1, keeps_source : 1, is_seen : 1, is_steady : 1;
     bool was_resolved : 1; /* a host has ever answered for it by ARP or NDP */
+    bool is_awaited : 1;   /* none has since it was added, or has moved */
     uint16_t ports[];      /* followed by the source port of the last SYN that each has accepted */
 };
 

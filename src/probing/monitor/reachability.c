@@ -478,7 +478,8 @@ static void doubt_own_link(struct reachability *r, struct ip ip)
     settle(r);
 }
 
-void reachability_complain(struct reachability *r, const char *owner, struct ip ip, uint16_t port)
+void reachability_complain(struct reachability *r, const char *owner, struct ip ip, uint16_t port,
+                           bool is_expected)
 {
     const struct reachability_message m = {.kind = REACHABILITY_COMPLAINT, .ip = ip, .port = port};
     struct membership *members = r->options.membership;
@@ -489,7 +490,7 @@ void reachability_complain(struct reachability *r, const char *owner, struct ip 
         send_to(r, owner, m);
     else if (membership_peer_count(members) <= COMPLAIN_TO_ALL_MAX)
         membership_each(members, send_to_member, &(struct broadcast){r, &m});
-    if (port == 0)
+    if (port == 0 && !is_expected)
         doubt_own_link(r, ip);
 }
 

@@ -34,8 +34,10 @@ struct reachability *reachability_free(struct reachability *r);
 bool reachability_is_in_effect(const struct membership *m);
 
 /* Tells `owner` that the address has failed a probe, at that port if it is not 0. NULL: it is not
- * known which node has the address. */
-void reachability_complain(struct reachability *r, const char *owner, struct ip ip, uint16_t port);
+ * known which node has the address. Unless the failure `is_expected`, silence also makes this node
+ * test its own link. */
+void reachability_complain(struct reachability *r, const char *owner, struct ip ip, uint16_t port,
+                           bool is_expected);
 /* A message of a member. Returns false if it is of another kind. */
 bool reachability_heard(struct reachability *r, const uint8_t *bytes, size_t len);
 void reachability_on_members(struct reachability *r); /* after each change of the membership */

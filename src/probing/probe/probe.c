@@ -54,8 +54,9 @@ struct prober {
     uint64_t random;
     uint16_t mark, port;
     int64_t gap_ns;
-    bool paces_all_arp;
-    struct mono next_request;
+    arp_turn_fn take_turn; /* NULL: ARP frames are not limited */
+    void *turn_arg;
+    struct mono next_request, busy_until;
 };
 
 /* --- sending --- */
@@ -117,15 +118,34 @@ static void act(struct run *r, enum probe_act what)
 
 static bool is_paced(const struct prober *p, const struct probe_question *q)
 {
-    return !q->is_conflict_probe || (p->paces_all_arp && q->via.family == IP_V4);
+    return !q->is_conflict_probe || (p->take_turn != NULL && q->via.family == IP_V4);
 }
 
-/* A request that would follow the last one too soon is put off. */
+/* Returns an unset time if the request may leave now, or else when to try again. */
+static struct mono take_turn(struct prober *p, const struct run *r, struct mono now)
+{
+    const struct probe_question *q = &r->fsm.question;
+    const enum arp_use use = q->is_urgent           ? ARP_USE_WITNESS
+                             : q->is_conflict_probe ? ARP_USE_CONFLICT
+                                                    : ARP_USE_PROBE;
+    struct mono at = {0};
+
+    if (mono_is_set(p->next_request) && mono_before(now, p->next_request))
+        at = p->next_request;
+    else if (p->take_turn != NULL && q->via.family == IP_V4)
+        at = p->take_turn(p->turn_arg, r->at->ifindex, use, q->via);
+    if (p->take_turn != NULL && use == ARP_USE_PROBE && mono_is_set(at))
+        p->busy_until = mono_add(at, p->gap_ns);
+    return at;
+}
+
 static void tick(struct prober *p, struct run *r, struct mono now)
 {
     if (is_paced(p, &r->fsm.question) && probe_fsm_requests(&r->fsm, now)) {
-        if (mono_is_set(p->next_request) && mono_before(now, p->next_request)) {
-            r->fsm.due = p->next_request;
+        const struct mono at = take_turn(p, r, now);
+
+        if (mono_is_set(at)) {
+            r->fsm.due = at;
             return;
         }
         p->next_request = mono_add(now, p->gap_ns);
@@ -339,9 +359,15 @@ void prober_set_gap(struct prober *p, int64_t ns)
     p->gap_ns = ns;
 }
 
-void prober_pace_all_arp(struct prober *p)
+void prober_pace_all_arp(struct prober *p, arp_turn_fn fn, void *arg)
 {
-    p->paces_all_arp = true;
+    p->take_turn = fn;
+    p->turn_arg = arg;
+}
+
+struct mono prober_busy_until(const struct prober *p)
+{
+    return p->busy_until;
 }
 
 struct prober *prober_free(struct prober *p)

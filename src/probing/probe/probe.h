@@ -9,6 +9,7 @@
 #include <event2/event.h>
 
 #include "base/macro.h"
+#include "l2/arp_budget.h"
 #include "probe/probe_fsm.h"
 #include "probe/probe_path.h"
 
@@ -22,8 +23,14 @@ DEFINE_CLEANUP(struct prober, prober_free);
 /* From now on, ARP requests and Neighbor Solicitations leave at least that far apart, except those
  * of is_conflict_probe, which an announcement waits for. */
 void prober_set_gap(struct prober *p, int64_t ns);
-/* The gap also applies to the ARP requests of is_conflict_probe, for a switch that limits them. */
-void prober_pace_all_arp(struct prober *p);
+
+/* Returns an unset time if the request may leave now, or else when to ask again. */
+typedef struct mono (*arp_turn_fn)(void *arg, uint32_t ifindex, enum arp_use use, struct ip target);
+/* For a switch that limits ARP frames: each ARP request waits for its turn, and the gap also
+ * applies to those of is_conflict_probe. The time that a probe waits does not make it fail. */
+void prober_pace_all_arp(struct prober *p, arp_turn_fn fn, void *arg);
+/* Until then, a new probe would only queue behind one that waits for its turn. May be unset. */
+struct mono prober_busy_until(const struct prober *p);
 
 /* The probe has ended; `f` is valid during the call. The callback may start another probe. */
 typedef void (*probe_fn)(void *arg, const struct probe_fsm *f);

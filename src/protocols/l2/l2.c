@@ -159,21 +159,30 @@ static bool send_round(struct l2_interface *i, struct address *address, struct m
 static struct mono outbox_send(struct l2_interface *i, struct map *outbox, unsigned *budget,
                                struct mono now)
 {
+    const bool may_wait = outbox == &i->outboxes[OUTBOX_REPEAT];
+    struct mono room_at = {0};
+
     MAP_EACH (outbox, e) {
         struct address *address = e->value;
 
         if (l2_interface_is_paced(i, address->ip.family, now))
             continue;
+        if (may_wait && address->ip.family == IP_V4) {
+            room_at = arp_meter_ask(i, ARP_USE_REPEAT, now);
+            if (mono_is_set(room_at))
+                continue;
+        }
         if (*budget == 0)
             return now;
         if (!send_round(i, address, now))
             return mono_add(now, SEND_RETRY_NS);
         l2_interface_pace(i, address->ip.family, 2, now); /* a request and a reply */
+        arp_meter_count(i, address->ip.family, 2);
         map_del(outbox, &address->key, sizeof(address->key));
         (*budget)--;
     }
     if (outbox->count > 0)
-        return i->arp_at;
+        return mono_is_set(room_at) ? room_at : i->arp_at;
     map_done(outbox); /* free its memory */
     return (struct mono){0};
 }
@@ -571,6 +580,7 @@ int l2_new(struct l2 **ret, const struct l2_options *options, struct err *err)
         guard_new(l2, &options->guard,
                   (struct guard_engine){arm, queue_round, follow_up, l2_interface_on_answered});
     l2->on_answer = guard_on_answer;
+    l2->arp_rate = options->gratuitous_rate;
     l2->arp_gap_ns = options->gratuitous_rate > 0 ? NS_PER_SEC / options->gratuitous_rate : 0;
     l2->burst = burst_new(options->gratuitous_interval_ns, now);
     l2->arp_filter = addr_filter_new(FILTER_ARP);

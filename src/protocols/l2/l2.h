@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "base/ip.h"
+#include "l2/arp_budget.h"
 #include "l2/l2_guard.h"
 #include "l2/l2_rule.h"
 #include "model/object.h"
@@ -73,6 +74,10 @@ void l2_quiet(struct l2 *l2);
 
 /* Starts a burst for every address, in case another node has announced some of them. */
 void l2_again(struct l2 *l2);
+
+/* Returns an unset time if an ARP request for `target` may leave now, and counts it. Otherwise it
+ * returns when to ask again. Without --gratuitous-arp-rate, no request has to wait. */
+struct mono l2_take_arp_turn(struct l2 *l2, uint32_t ifindex, enum arp_use use, struct ip target);
 
 /* The monitor of interfaces, for use by other components; valid as long as the object. */
 const struct interfaces *l2_interfaces(const struct l2 *l2);

@@ -402,13 +402,17 @@ static bool ignores_question(struct guard *g, struct ip ip, struct owner_tag ask
     return false;
 }
 
-/* A client whose reply does not fit asks again. */
-static void hold_reply(struct check *c, uint32_t ifindex, const struct l2_exchange *x)
+/* A client whose reply does not fit asks again. Held replies leave together, so with a limit
+ * on frames, a repeated request gets no second one. */
+static void hold_reply(const struct guard *g, struct check *c, uint32_t ifindex,
+                       const struct l2_exchange *x)
 {
     struct reply **at = &c->replies;
 
     for (size_t count = 1; *at != NULL; at = &(*at)->next) {
-        if (++count > REPLIES_MAX)
+        if (++count > REPLIES_MAX ||
+            (g->l2->arp_rate > 0 && (*at)->ifindex == ifindex && (*at)->len == x->reply_len &&
+             memcmp((*at)->frame, x->reply, x->reply_len) == 0))
             return;
     }
     *at = xmalloc(sizeof(**at) + x->reply_len);
@@ -432,7 +436,7 @@ bool guard_holds_reply(struct guard *g, uint32_t ifindex, const struct l2_exchan
         c->fsm = (struct owner_fsm){0}; /* the link may have begun to work just now */
     if (!awaits_check(g, c, now) || (!c->holds_replies && g->standing != STANDING_RESUMED))
         return false;
-    hold_reply(c, ifindex, x);
+    hold_reply(g, c, ifindex, x);
     enqueue(g, c, now);
     return true;
 }

@@ -54,6 +54,7 @@ struct l2_interface {
     struct map outboxes[OUTBOXES]; /* ip_key -> struct address: pending gratuitous rounds */
     struct map hears;   /* ifindex -> struct l2_interface: others of this node on the same link */
     struct mono arp_at; /* the earliest time for the next paced ARP frame */
+    struct arp_meter *meter;               /* NULL: ARP frames are not limited */
     struct owner_socket *owner_sockets[2]; /* IPv4, IPv6; opened on demand */
     struct mono heard;                     /* the last frame on one of those */
     struct mono tested;                    /* the last search for a gateway by owner_test_link */
@@ -78,6 +79,7 @@ struct l2 {
     struct guard *guard;
     void (*on_answer)(struct guard *g, const struct owner_answer *a); /* called by owner sockets */
     struct routes *routes;                                            /* opened on demand */
+    int64_t arp_rate;                                                 /* --gratuitous-arp-rate */
     int64_t arp_gap_ns;              /* between paced ARP frames; 0: no limit */
     struct mono followed, follow_at; /* the last and the next search for follow-up rounds */
     struct mono send_at;   /* when to continue sending; set while an outbox is not empty */
@@ -121,19 +123,23 @@ static inline bool l2_interface_has_subnet(const struct l2_interface *i, struct 
     return s.found;
 }
 
-/* Whether --gratuitous-arp-rate forbids a frame now. */
-static inline bool l2_interface_is_paced(const struct l2_interface *i, enum ip_family family,
-                                         struct mono now)
-{
-    return family == IP_V4 && mono_before(now, i->arp_at);
-}
-
 static inline void l2_interface_pace(struct l2_interface *i, enum ip_family family, int frames,
                                      struct mono now)
 {
     if (family == IP_V4 && i->l2->arp_gap_ns > 0)
         i->arp_at = mono_add(now, frames * i->l2->arp_gap_ns);
 }
+
+/* --- arp_meter.c --- */
+
+void arp_meter_update(struct l2_interface *i); /* after a change of its session or addresses */
+struct arp_meter *arp_meter_free(struct arp_meter *m);
+/* Frames have been sent. Those of IPv6 are ignored. */
+void arp_meter_count(const struct l2_interface *i, enum ip_family family, unsigned frames);
+/* Whether --gratuitous-arp-rate forbids an owner check or a round now, until `arp_at`. */
+bool l2_interface_is_paced(struct l2_interface *i, enum ip_family family, struct mono now);
+/* See arp_budget_ask. */
+struct mono arp_meter_ask(const struct l2_interface *i, enum arp_use use, struct mono now);
 
 /* --- l2_guard.c --- */
 

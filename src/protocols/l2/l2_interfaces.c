@@ -323,7 +323,10 @@ static bool holds_reply(void *arg, const struct l2_exchange *x)
         ndp_read(&s, x->request, x->request_len) == 0 && s.from.hi == 0 && s.from.lo == 0 &&
         i->l2->yields(i->l2->arg, x->ip))
         return true;
-    return guard_holds_reply(i->l2->guard, i->iface.ifindex, x);
+    if (guard_holds_reply(i->l2->guard, i->iface.ifindex, x))
+        return true;
+    arp_meter_count(i, x->ip.family, 1);
+    return false;
 }
 
 void l2_interface_on_answered(void *arg, struct ip ip, bool sent)
@@ -500,6 +503,7 @@ struct l2_interface *l2_interface_free(struct l2_interface *i)
     arp_close(i);
     ndp_close(i);
     owner_sockets_close(i);
+    arp_meter_free(i->meter);
     for (int box = 0; box < OUTBOXES; box++)
         map_done(&i->outboxes[box]);
     map_done(&i->hears);
@@ -545,6 +549,7 @@ static void l2_interface_sync(struct l2_interface *i, bool has_new_path, struct 
         l2_interface_burst(i, IP_V4, now);
     if (ndp && (i->ndp == NULL ? ndp_open(i, now) : has_new_path))
         l2_interface_burst(i, IP_V6, now);
+    arp_meter_update(i);
 }
 
 static void l2_interface_update(struct l2_interface *i, const struct interface *next,

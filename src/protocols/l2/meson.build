@@ -1,6 +1,8 @@
 lib_l2 = static_library('l2',
   files(
     'arp.c',
+    'arp_budget.c',
+    'arp_meter.c',
     'arp_wire.c',
     'l2_burst.c',
     'l2.c',

@@ -116,6 +116,7 @@ bool owner_socket_send(struct l2_interface *i, enum ip_family family, const uint
 
     if (*s == NULL)
         *s = owner_socket_new(i, family);
+    arp_meter_count(i, family, 1);
     return *s != NULL && packet_send((*s)->fd, frame, len) >= 0;
 }
 

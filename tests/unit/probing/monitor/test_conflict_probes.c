@@ -297,6 +297,36 @@ static void concurrent_probes_are_bounded(void **state)
     assert_int_equal(prober_ask(f->tools.prober, &path, &q, on_unexpected_end, f), 0);
 }
 
+/* `arg` is the time before which no request may leave. */
+static struct mono take_turn(void *arg, uint32_t ifindex, enum arp_use use, struct ip target)
+{
+    const struct mono *at = arg;
+
+    (void)ifindex;
+    (void)use;
+    (void)target;
+    return mono_before(mono_now(), *at) ? *at : (struct mono){0};
+}
+
+static void probe_does_not_fail_while_it_waits(void **state)
+{
+    struct fixture *f = *state;
+    const struct probe_question q = {.ip = ip(V4), .via = ip(V4)};
+    struct mono at = mono_add(mono_now(), 10 * NS_PER_SEC);
+    struct probe_path path;
+    struct fake_frame frame;
+
+    prober_pace_all_arp(f->tools.prober, take_turn, &at);
+    assert_true(probe_path_find(&path, f->interfaces, f->routes, q.ip));
+    assert_int_equal(prober_ask(f->tools.prober, &path, &q, on_unexpected_end, f), 0);
+    assert_int_equal(prober_busy_until(f->tools.prober).ns, at.ns);
+    for (int second = 1; second <= 10; second++) {
+        fake_clock.ns += NS_PER_SEC;
+        event_base_loop(f->base, EVLOOP_NONBLOCK);
+        assert_int_equal(fake_packet_take(&frame), second == 10);
+    }
+}
+
 /* Many new addresses at once would make a switch with Dynamic ARP Inspection disable the port. */
 static void paced_conflict_probes_keep_the_gap(void **state)
 {
@@ -307,7 +337,7 @@ static void paced_conflict_probes_keep_the_gap(void **state)
     unsigned frames = 0;
 
     prober_set_gap(f->tools.prober, 200 * NS_PER_MS);
-    prober_pace_all_arp(f->tools.prober);
+    prober_pace_all_arp(f->tools.prober, take_turn, &(struct mono){0});
     assert_true(probe_path_find(&path, f->interfaces, f->routes, q.ip));
     for (int i = 0; i < 20; i++)
         assert_int_equal(prober_ask(f->tools.prober, &path, &q, on_unexpected_end, f), 0);
@@ -351,6 +381,7 @@ int main(void)
         TEST(the_holder_goes_meanwhile),
         TEST(forged_stations_are_bounded),
         TEST(concurrent_probes_are_bounded),
+        TEST(probe_does_not_fail_while_it_waits),
         TEST(paced_conflict_probes_keep_the_gap),
         TEST(subnets_of_a_link_are_bounded),
     };

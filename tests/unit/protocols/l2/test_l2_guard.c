@@ -417,6 +417,45 @@ static void paces_questions(void **state)
     expect_paced(9);
 }
 
+static void hear_arp(uint16_t op, struct ip sender, struct ip target)
+{
+    const struct arp_packet p = {.op = op, .sender_ip = sender, .target_ip = target};
+    struct fake_frame f = {.ifindex = LAN, .len = ARP_FRAME_LEN};
+
+    arp_write(f.bytes, &p);
+    fake_packet_put(&f);
+}
+
+static bool may_probe(struct ip ip)
+{
+    pass(1);
+    return !mono_is_set(l2_take_arp_turn(b.l2, LAN, ARP_USE_PROBE, ip));
+}
+
+static void counts_replies_and_frames_of_the_kernel(void **state)
+{
+    const struct ip own = ip_v4(0xc6120001), peer = ip_v4(0xc6120002);
+
+    begin(state, STANDING_MAJORITY, 6);
+    pass(2); /* a round of two frames */
+    assert_true(replies_to_client());
+    hear_arp(ARP_REQUEST, peer, own);
+    hear_arp(ARP_REPLY, peer, own);
+    assert_true(may_probe(vip(1)));
+    hear_arp(ARP_REPLY, vip(1), own); /* the probe counts only once */
+    hear_arp(ARP_REQUEST, vip(1), peer);
+    assert_true(may_probe(vip(2)));
+    assert_false(may_probe(vip(3)));
+
+    pass(900);
+    for (int i = 0; i < 6; i++)
+        assert_true(replies_to_client());
+    pass(900);
+    assert_int_equal(fake_responders.rounds, 1);
+    pass(200);
+    assert_int_equal(fake_responders.rounds, 2);
+}
+
 static void does_not_pace_ipv6(void **state)
 {
     begin(state, STANDING_MAJORITY, 10);
@@ -450,6 +489,7 @@ int main(void)
         BOTH_FAMILIES(announces_again_when_a_second_owner_fails),
         cmocka_unit_test_teardown(paces_first_rounds_before_repeats, end),
         cmocka_unit_test_teardown(paces_questions, end),
+        cmocka_unit_test_teardown(counts_replies_and_frames_of_the_kernel, end),
         cmocka_unit_test_teardown(does_not_pace_ipv6, end),
     };
 
