@@ -70,7 +70,9 @@ static const struct problem *with_pod(const struct finding *f, struct object_lis
     if (p == NULL || (p->code != PROBLEM_POD_SILENT && p->code != PROBLEM_POD_REFUSES &&
                       p->code != PROBLEM_POD_HANGS))
         return p;
-    for (const struct path_edge *e = f->edges; e < f->edges + f->edge_count; e++) {
+    for (size_t i = 0; i < f->edge_count; i++) {
+        const struct path_edge *e = &f->edges[i];
+
         if (e->hop == HOP_ENDPOINT && e->passed < e->tried && str_eq(e->node, p->args[1]) &&
             count++ == 0)
             name = plan_endpoint_name(slices, e->endpoint, e->port, a);

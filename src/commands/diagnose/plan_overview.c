@@ -103,8 +103,8 @@ const struct problem *overview_gossip_failure(const struct plan *p, struct arena
     const struct problem *link = NULL, *widest = NULL;
     size_t most = 0;
 
-    for (const struct node_report *r = p->reports.items;
-         r < p->reports.items + p->reports.whole_count; r++) {
+    for (size_t n = 0; n < p->reports.whole_count; n++) {
+        const struct node_report *r = &p->reports.items[n];
         const struct string_list nodes =
             r->report.unreached.count > 0 ? unreached_by(p, r, a) : (struct string_list){0};
 

@@ -74,7 +74,9 @@ void decide_balancing(const struct decide_world *w, struct decide_service *servi
     CLEANUP(xfreep) struct decide_service **all = NULL;
     size_t n = 0, cap = 0, room = BALANCE_PORTS_MAX;
 
-    for (struct decide_service *s = services; s < services + count; s++) {
+    for (size_t i = 0; i < count; i++) {
+        struct decide_service *s = &services[i];
+
         if (!service_asks_for_balance(&s->service->meta) || !decide_has_address(s))
             continue;
         s->unbalanced = may_steer ? obstacle_of(w, s, a)
