@@ -39,16 +39,15 @@ void status_causes_put(json_t *o, const struct cluster_status *s)
 
     for (size_t i = 0; i < s->cause_count; i++) {
         const struct root_cause *c = s->causes[i];
+        const char *text =
+            c->common != NULL && c->service_count == 1 ? c->first->verdict : c->problem->text;
         json_t *names = json_array();
 
         for (const struct service_summary *v = c->first; v != NULL; v = v->next)
             json_array_append_new(names, json_text(v->name));
         json_array_append_new(
             causes,
-            json_pack("{s:o, s:o, s:o}", "text",
-                      json_text(c->common != NULL && c->service_count == 1 ? c->first->verdict
-                                                                           : c->problem->text),
-                      "services", names, "summary",
+            json_pack("{s:o, s:o, s:o}", "text", json_text(text), "services", names, "summary",
                       report_json_verdict(summary_of(c, s->arena), problem_of(c))));
     }
     for (size_t i = 0; i < s->service_count; i++) {

@@ -214,7 +214,7 @@ struct trace_query *monitor_test_hops(struct monitor *m, const struct capture_ta
         add_targets(m, &test.evidence);
     }
     test.evidence.target.is_requested = true;
-    if (test.evidence.is_restricted)
+    if (w == NULL || test.evidence.is_restricted)
         return tracer_query(m->tracer, NULL, &test);
     if (w->traced == NULL)
         w->traced = tracer_add(m->tracer, w);

@@ -170,7 +170,7 @@ static void begin(struct probers *p, size_t count, size_t addresses)
     p->now = start;
     for (size_t k = 0; k < count; k++)
         schedule_init(&p->all[k], INTERVAL_NS);
-    for (size_t i = 0; i < addresses; i++)
+    for (size_t i = 0; i < addresses && count > 0; i++)
         add(p, i, (size_t)random_below(&random, count), oak);
 }
 
