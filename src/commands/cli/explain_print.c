@@ -66,7 +66,7 @@ static void print_verdict(const struct term *t, const struct plan_steps *h, bool
     report_verdict(t, styles[h->state], h->summary, h->problem, is_verbose);
     for (size_t i = 0; i < h->notes.count; i++)
         term_print(t, TERM_PLAIN, "Note:  %s.\n", h->notes.items[i]);
-    if (is_verbose && *h->releases != '\0')
+    if (*h->releases != '\0' && (is_verbose || h->problem == NULL))
         term_print(t, TERM_NOTICE, "Note:  %s\n", h->releases);
 }
 
