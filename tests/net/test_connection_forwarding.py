@@ -439,6 +439,7 @@ def test_drain_waits_for_the_connections_of_the_node(site, tmp_path):
     with drain("--wait", "--timeout=30s") as command:
         assert "is being drained" in command.stdout.readline()
         assert command.stdout.readline() == "open connections through node oak: 4\n"
-        for client, _ in connections:
+        for client, pod in connections:
             client.close()
+            pod.close()
         assert command.stdout.read().endswith(": 0\nnode oak can be switched off\n") and command.wait() == 0
