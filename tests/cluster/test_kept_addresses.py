@@ -177,7 +177,8 @@ def test_steady_placement_without_its_rights(lab):
     try:
         lab.start()
         lab.admin.apply(steady)
-        until_status(lab, "the controller may not watch servicel2statuses, so that it assigns no homes (steellb.io/placement): apply ")
+        until_status(lab, "the controller may not watch servicel2statuses, so that it assigns no homes (steellb.io/placement).\n"
+                          "Next:  Apply the roles")
     finally:
         lab.admin.delete("L2Advertisement", "steady", NAMESPACE)
         lab.plane.install()
