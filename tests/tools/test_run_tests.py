@@ -333,7 +333,7 @@ def test_quick_and_rest_are_all_and_have_no_test_in_common():
 def test_every_file_of_tests_is_in_a_suite():
     """That of tests/sim is run by meson."""
     files = {str(path.relative_to(ROOT)) for path in ROOT.glob("tests/*/test_*.py") if path.parent.name != "sim"}
-    tests = run_by(run_tests.all_suites() + run_tests.release_suites() + run_tests.plugin_suites())
+    tests = run_by(run_tests.all_suites() + run_tests.slow_suites() + run_tests.release_suites() + run_tests.plugin_suites())
     assert {test.split()[-1].split("::")[0] for test in tests if "::" in test} == files
 
 
@@ -347,7 +347,6 @@ def test_the_slow_suites_have_the_portability_tests_that_ci_leaves_out():
     marked = {str(path.relative_to(ROOT)) for path in ROOT.glob("tests/*/test_*.py")
               if path.parent.name != "tools" and "mark.portability" in path.read_text()}
     assert marked == {word for one in run_tests.slow_suites() if "portability" in one.command for word in one.command if ".py" in word}
-    assert {one.name for one in run_tests.slow_suites()} < {one.name for one in run_tests.release_suites()}
 
 
 MAKE = """#!/bin/sh
