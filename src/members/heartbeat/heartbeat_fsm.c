@@ -233,6 +233,15 @@ static void bring_back(struct heartbeat *h, struct mono now)
     }
 }
 
+static bool has_peers(const struct heartbeat *h)
+{
+    for (size_t i = 1; i < h->used; i++) {
+        if (h->nodes[i].present)
+            return true;
+    }
+    return false;
+}
+
 static bool all_are_out(const struct heartbeat *h)
 {
     for (size_t i = 0; i < h->used; i++) {
@@ -320,6 +329,8 @@ static void verdicts_update(struct heartbeat *h, struct mono now)
     if (!must_restore_all(h, now))
         return;
     h->restored = now;
+    /* Gossip may have dropped the peers before we could miss their heartbeats. */
+    h->self.is_alone = h->self.is_alone || !has_peers(h);
     for (size_t i = 0; i < h->used; i++) {
         if (h->nodes[i].present)
             verdict_turn(h, &h->nodes[i], now);
@@ -387,15 +398,6 @@ static struct node *node_find(struct heartbeat *h, uint64_t id)
             return &h->nodes[i];
     }
     return NULL;
-}
-
-static bool has_peers(const struct heartbeat *h)
-{
-    for (size_t i = 1; i < h->used; i++) {
-        if (h->nodes[i].present)
-            return true;
-    }
-    return false;
 }
 
 static size_t slot_of(const struct heartbeat *h, const struct node *n)
