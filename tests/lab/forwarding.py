@@ -196,11 +196,11 @@ def segment(port, flags=ACK, to_port=80, source=lan.CLIENT4):
 class Counter:
     """Counts the packets that arrive in namespaces and match an nftables expression."""
 
-    def __init__(self, net, names, match):
-        self.net, self.names = net, names
+    def __init__(self, net, names, match, table="count"):
+        self.net, self.names, self.table = net, names, table
         for name in names:
-            net.run(name, "nft", "-f", "-", stdin="table inet count\ndelete table inet count\ntable inet count {\nchain c {\n"
+            net.run(name, "nft", "-f", "-", stdin=f"table inet {table}\ndelete table inet {table}\ntable inet {table} {{\nchain c {{\n"
                     f"type filter hook prerouting priority raw\n{match} counter\n}}\n}}\n")
 
     def __call__(self):
-        return sum(int(self.net.run(n, "nft", "list", "table", "inet", "count").split("packets ")[1].split()[0]) for n in self.names)
+        return sum(int(self.net.run(n, "nft", "list", "table", "inet", self.table).split("packets ")[1].split()[0]) for n in self.names)

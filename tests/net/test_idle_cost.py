@@ -51,6 +51,17 @@ def test_heartbeats_wake_nobody(site):
     until(is_calm, PATIENCE, "fewer wake-ups than heartbeats")
 
 
+def test_gossip_is_slower_while_heartbeats_work(site):
+    """At the usual pace, there are a ping and an answer for every 20 heartbeats. The hellos of forwarding count, too."""
+    heartbeats, gossip = (forwarding.Counter(site.net, NODES, f"udp dport {port}", f"port{port}") for port in (7947, 7946))
+
+    def is_slow():
+        first, before = heartbeats(), gossip()
+        until(lambda: heartbeats() - first >= 360, PATIENCE, "60 rounds", step=0.5)
+        return (gossip() - before) * 15 < heartbeats() - first
+    until(is_slow, PATIENCE, "less than a datagram of gossip for 15 heartbeats")
+
+
 def solicited(site, address, tags):
     """Sends a solicitation with each VLAN tag in turn, the last of which must be answered. Returns the indexes of the answered ones."""
     mac, target = mac_bytes(site.net.mac("client", "eth0")), ipaddress.IPv6Address(address).packed

@@ -614,7 +614,10 @@ static void session_act(struct gossip_session *s)
 static void session_on_timer(void *arg)
 {
     struct gossip_session *s = arg;
+    const struct mono next = mono_add(mono_now(), s->options.profile.probe_interval_ns);
 
+    if (s->options.watched != NULL)
+        gossip_set_watched(s->fsm, s->options.watched(s->options.arg, next));
     gossip_tick(s->fsm, mono_now());
     session_act(s);
 }

@@ -142,9 +142,12 @@ static void probe_done(struct gossip *g)
     free(g->relays);
 }
 
+enum { SPARE_PROBES = 2 }; /* after one that was answered at once */
+
 static void on_ack(struct gossip *g, uint32_t seq)
 {
     if (g->probe.active && g->probe.seq == seq) {
+        g->spare_probes = g->probe.asked_others ? 0 : SPARE_PROBES;
         gossip_add_health(g, -1);
         probe_end(g);
         return;
@@ -316,21 +319,35 @@ static void probe_start(struct gossip *g)
 {
     int64_t interval_ns = g->options.profile.probe_interval_ns;
     int64_t late_ns = mono_sub(g->now, g->next_probe);
+    const bool is_watched = mono_before(g->now, g->wakeup);
+    const bool has_new_meta = mono_is_set(g->meta_changed) &&
+                              mono_sub(g->now, g->meta_changed) < META_PROBES * interval_ns;
     const struct member *m;
 
     if (g->probe.active || late_ns < 0)
         return;
-    g->next_probe = mono_add(g->next_probe, (late_ns / interval_ns + 1) * interval_ns);
+    g->next_probe =
+        is_watched ? g->wakeup : mono_add(g->next_probe, (late_ns / interval_ns + 1) * interval_ns);
     if (g->leaving)
         return;
+    if (is_watched && g->spare_probes > 0 && !has_new_meta) {
+        g->spare_probes--;
+        g->heard = g->now; /* by heartbeats */
+        return;
+    }
+    g->spare_probes = 0;
     m = probe_next(g);
     if (m == NULL)
         return;
     probe_begin(g, m);
     /* A partition of a second outlasts a broadcast, and the next push/pull may be far away. */
-    if (mono_is_set(g->meta_changed) &&
-        mono_sub(g->now, g->meta_changed) < META_PROBES * interval_ns)
+    if (has_new_meta)
         gossip_repeat_alive(g);
+}
+
+void gossip_set_watched(struct gossip *g, struct mono wakeup)
+{
+    g->wakeup = wakeup;
 }
 
 static void probe_tick(struct gossip *g)

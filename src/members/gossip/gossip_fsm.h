@@ -63,6 +63,12 @@ void gossip_on_reply(struct gossip *g, struct mono now, uint32_t stream, struct 
 /* The stream could not be opened, or ended without a reply. */
 void gossip_on_stream_lost(struct gossip *g, struct mono now, uint32_t stream);
 
+/*
+ * Call it before gossip_tick. While heartbeats show that all members are alive, only every third
+ * probe is sent. `wakeup` is then the last round of heartbeats within a probe interval from now,
+ * and becomes the time of the next probe. Otherwise it is unset.
+ */
+void gossip_set_watched(struct gossip *g, struct mono wakeup);
 /* Call it at gossip_deadline, which is always set. */
 void gossip_tick(struct gossip *g, struct mono now);
 struct mono gossip_deadline(const struct gossip *g);

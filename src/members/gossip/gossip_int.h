@@ -161,6 +161,8 @@ struct gossip {
     struct move *moves;
     size_t move_count, move_cap;
     struct mono next_probe, next_gossip, next_push_pull; /* the last one unset if disabled */
+    struct mono wakeup;                                  /* gossip_set_watched */
+    unsigned spare_probes;                               /* to be left out while it is set */
 
     struct exchange *exchanges;
     size_t exchange_count, exchange_cap;

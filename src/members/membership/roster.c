@@ -317,6 +317,11 @@ const char *roster_obstacle(const struct roster *r)
     return r->obstacle;
 }
 
+bool roster_is_watched(const struct roster *r)
+{
+    return r->obstacle == NULL && detector_is_calm(r->detector);
+}
+
 const char *roster_obstacle_at(const struct roster *r, const char *name)
 {
     const struct node *n = node_find(r, name);

@@ -65,6 +65,7 @@ struct heartbeat_peer *roster_heartbeat_peers(const struct roster *r, size_t *re
 bool roster_judge_fast(struct roster *r, const char *obstacle);
 /* Why fast detection is not in effect, a constant; NULL: it is. */
 const char *roster_obstacle(const struct roster *r);
+bool roster_is_watched(const struct roster *r); /* it is in effect, and no member is late */
 
 /* What the member does against fast detection, a constant that follows its name; NULL: nothing. */
 const char *roster_obstacle_at(const struct roster *r, const char *name);

@@ -385,6 +385,42 @@ static void probes(void **state)
     tear_down(f);
 }
 
+/* One second, with ten rounds of heartbeats. Returns whether a probe was sent, and answers it. */
+static bool probes_in_a_second(struct fixture *f, bool is_watched)
+{
+    const unsigned before = f->sent[GOSSIP_PING];
+
+    for (int i = 0; i < 10; i++) {
+        const struct mono round = mono_add(f->now, 100 * MS);
+
+        gossip_set_watched(f->g, is_watched ? mono_add(round, NS_PER_SEC) : (struct mono){0});
+        run(f, 100 * MS);
+        if (f->sent[GOSSIP_PING] > before)
+            hear_ack(f, 1, sent_seq(f, GOSSIP_PING));
+    }
+    return f->sent[GOSSIP_PING] > before;
+}
+
+static void probes_less_while_heartbeats_watch(void **state)
+{
+    struct fixture *f = set_up();
+    unsigned count = 0;
+
+    (void)state;
+    meet(f, 3);
+    for (int i = 0; i < 30; i++)
+        count += probes_in_a_second(f, true);
+    assert_in_range(count, 10, 11);
+    assert_int_equal(mono_sub(gossip_deadline(f->g), f->now) % (100 * MS), 0);
+    assert_int_equal(f->told[GOSSIP_TELL_MISSED], 0);
+
+    while (!probes_in_a_second(f, true))
+        continue;
+    for (int i = 0; i < 3; i++)
+        assert_true(probes_in_a_second(f, false));
+    tear_down(f);
+}
+
 static void asks_others(void **state)
 {
     struct fixture *f = set_up();
@@ -877,6 +913,7 @@ int main(void)
         cmocka_unit_test(refutes),
         cmocka_unit_test(outdoes_its_former_self),
         cmocka_unit_test(probes),
+        cmocka_unit_test(probes_less_while_heartbeats_watch),
         cmocka_unit_test(asks_others),
         cmocka_unit_test(blames_itself_for_silent_helpers),
         cmocka_unit_test(helps_others),
