@@ -20,6 +20,7 @@
 #define SURVEY_NS (10 * NS_PER_SEC)
 #define UNNEEDED_NS (60 * NS_PER_SEC) /* a link loses its routes while it is down */
 #define GRACE_NS (5 * NS_PER_SEC)     /* relay_obstacle */
+#define RESTLESS_NS (10 * NS_PER_SEC) /* without calm rounds, after any event */
 
 struct relay {
     struct relay_options options;
@@ -29,7 +30,9 @@ struct relay {
     struct handoff *handoff;
     struct timer next_round;
     struct mono round_began;
+    struct mono restless_until;
     bool is_started;
+    bool is_calm; /* `next_round` waits for RELAY_CALM_ROUND_NS */
 
     /* Neither list changes during a round. */
     struct ip_list addresses; /* sorted */
@@ -153,9 +156,18 @@ static void report(struct relay *r, struct mono now, const char *obstacle)
 
 /* --- rounds --- */
 
+static void stir(struct relay *r)
+{
+    r->restless_until = mono_add(mono_now(), RESTLESS_NS);
+    if (r->is_calm)
+        timer_at(&r->next_round, mono_add(r->round_began, RELAY_ROUND_NS));
+    r->is_calm = false;
+}
+
 /* A round that is under way schedules the next one when it ends. */
 static void hurry(struct relay *r)
 {
+    stir(r);
     timer_in(&r->next_round, 0);
 }
 
@@ -171,7 +183,13 @@ static void end_round(struct relay *r)
         else if (relay_fsm_is_hurried(&r->links.items[i]->fsm, now))
             pause_ns = RELAY_FAST_ROUND_NS;
     }
-    if (pause_ns == RELAY_ROUND_NS)
+    r->is_calm =
+        pause_ns == RELAY_ROUND_NS && obstacle == NULL && !mono_before(now, r->restless_until);
+    for (size_t i = 0; i < r->links.count && r->is_calm; i++)
+        r->is_calm = relay_fsm_is_calm(&r->links.items[i]->fsm, now);
+    if (r->is_calm)
+        pause_ns = RELAY_CALM_ROUND_NS;
+    if (pause_ns >= RELAY_ROUND_NS)
         timer_at(&r->next_round,
                  membership_wakeup_for(r->options.membership, mono_add(now, pause_ns)));
     else
@@ -195,6 +213,8 @@ static void on_reply(void *arg, int result, struct rd rest)
     if ((*l)->has_table && (*l)->round.memory.has_synced && !(had_table && had_synced))
         closed_flows_add(&r->closed, r->addresses.items, r->addresses.count);
     closed_flows_add(&r->closed, (*l)->round.moved.items, (*l)->round.moved.count);
+    if ((*l)->round.moved.count > 0)
+        stir(r);
     ip_list_done(&(*l)->round.moved);
     if ((*l)->has_table && !had_table) {
         r->members.replies_due = mono_add(mono_now(), GRACE_NS);
@@ -233,6 +253,7 @@ static void begin_round(void *arg)
     const struct mono now = mono_now();
     struct relay *r = arg;
 
+    r->is_calm = false;
     timer_in(&r->next_round, RELAY_ROUND_NS); /* unless the round ends sooner */
     if (rules_channel_is_busy(r->channel)) {
         if (mono_sub(now, r->round_began) >= STALL_NS)
@@ -288,8 +309,10 @@ void relay_start(struct relay *r)
 
 void relay_on_addresses(struct relay *r)
 {
-    if (r != NULL)
-        r->needs_survey = true;
+    if (r == NULL)
+        return;
+    r->needs_survey = true;
+    stir(r);
 }
 
 void relay_on_clients(struct relay *r)
@@ -314,6 +337,7 @@ void relay_on_interfaces(struct relay *r)
     if (r == NULL || !r->is_started)
         return;
     r->needs_survey = true;
+    stir(r);
     if (refresh_links(r))
         hurry(r);
 }
@@ -324,6 +348,7 @@ void relay_on_withdrawn(struct relay *r, const struct ip *ips, size_t count)
         return;
     closed_flows_add(&r->closed, ips, count);
     handoff_hurry(r->handoff);
+    stir(r);
     if (r->withdrawn.count == 0)
         r->forget_at = mono_add(mono_now(), FORGET_NS);
     for (size_t i = 0; i < count && r->withdrawn.count < 2 * r->addresses.count; i++)

@@ -479,6 +479,16 @@ bool relay_fsm_is_hurried(const struct relay_fsm *f, struct mono now)
     return false;
 }
 
+bool relay_fsm_is_calm(const struct relay_fsm *f, struct mono now)
+{
+    for (const struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
+        if (!is_healthy(p, now) || mono_before(p->passed, p->tested) ||
+            mono_sub(now, p->tested) >= ROUTINE_NS - RELAY_ROUND_NS)
+            return false;
+    }
+    return !f->balances;
+}
+
 /* --- what the rules get --- */
 
 /* A drained node that falls silent was probably switched off, and has handed its connections to

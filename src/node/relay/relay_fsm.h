@@ -17,6 +17,7 @@
 #include "relay/relay_wire.h"
 
 #define RELAY_ROUND_NS NS_PER_SEC
+#define RELAY_CALM_ROUND_NS (2 * NS_PER_SEC) /* the kernel keeps its news for 3 s */
 #define RELAY_FAST_ROUND_NS (50 * NS_PER_MS) /* while a peer comes or goes */
 
 /* What the membership knows. It notices a failure before the tests do. */
@@ -96,6 +97,8 @@ void relay_fsm_on_work(struct relay_fsm *f, const struct relay_order *order, con
 bool relay_fsm_plan(const struct relay_fsm *f, struct mono now, const struct relay_order *order,
                     uint8_t ret[RELAY_PEERS_MAX]);
 bool relay_fsm_is_hurried(const struct relay_fsm *f, struct mono now); /* RELAY_FAST_ROUND_NS */
+/* Whether the next round may wait for RELAY_CALM_ROUND_NS: no test is under way or due. */
+bool relay_fsm_is_calm(const struct relay_fsm *f, struct mono now);
 
 struct relay_peer *relay_fsm_find(struct relay_fsm *f, const char *node); /* or NULL */
 bool relay_peer_has_failed(const struct relay_peer *p);                   /* several tests */

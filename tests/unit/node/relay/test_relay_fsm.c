@@ -360,6 +360,30 @@ static void many_healthy_peers_take_turns(void **state)
     assert_in_range(sum, 130, 136);
 }
 
+static void calm_rounds_put_off_no_test(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
+    const struct mono end = mono_add(r->fsm.read, 305 * NS_PER_SEC);
+    unsigned rounds = 0;
+
+    (void)state;
+    for (; mono_before(r->fsm.read, end); rounds++) {
+        one_round(r, relay_fsm_is_calm(&r->fsm, r->fsm.read) ? RELAY_CALM_ROUND_NS : RELAY_ROUND_NS,
+                  NULL);
+        for (int c = 'a'; c <= 'c'; c++)
+            hello(r, c, c, c);
+    }
+    assert_in_range(rounds, 150, 200);
+    for (int c = 'a'; c <= 'c'; c++)
+        assert_int_equal(r->tests[c], 10);
+
+    while (!relay_fsm_is_calm(&r->fsm, r->fsm.read))
+        seconds(r, 1, NULL);
+    r->used = 'a';
+    seconds(r, 1, NULL);
+    assert_false(relay_fsm_is_calm(&r->fsm, r->fsm.read));
+}
+
 static void a_peer_is_watched_before_its_rules_can_expire(void **state)
 {
     CLEANUP(xfreep) struct rig *r = with_three_peers();
@@ -471,6 +495,7 @@ int main(void)
         cmocka_unit_test(a_stall_counts_as_one_lost_test),
         cmocka_unit_test(the_clients_of_a_lost_peer_get_resets),
         cmocka_unit_test(many_healthy_peers_take_turns),
+        cmocka_unit_test(calm_rounds_put_off_no_test),
         cmocka_unit_test(a_peer_is_watched_before_its_rules_can_expire),
         cmocka_unit_test(a_speaker_that_returns_without_forwarding_is_noticed),
         cmocka_unit_test(a_lost_search_has_all_peers_tested),
