@@ -30,8 +30,8 @@ help:
 	@echo 'make test          the main tests, with real routers and a real API server; up to ten minutes'
 	@echo 'make test-all      what CI runs: also sanitizers, MetalLB, kubelets; up to an hour (root)'
 	@echo 'make test-rest     test-all without the tests of make test'
-	@echo 'make test-slow     Debian 13, arm64, control-flow integrity, kine, older Kubernetes and MetalLB, fuzzing (root)'
-	@echo 'make test-release  test-slow; then makes, tests and installs a release of the last commit, and builds on a bare Debian (root)'
+	@echo 'make test-slow     other systems, compilers and libraries, kine, older Kubernetes and MetalLB, fuzzing (root)'
+	@echo 'make test-release  makes a release of the last commit, and tests its files: installation, upgrade, scale, arm64 (root)'
 	@echo 'make test-plugins  the chart on real kubelets with flannel and with Cilium, which it compiles once (root)'
 	@echo 'make test-command  the command-line tests with the program STEELLB=PATH, also on macOS'
 	@echo 'make coverage      the lines that no test reaches; SUITES="net bgp gossip cluster" counts those, too (root)'
@@ -121,11 +121,11 @@ test-all test-rest: deps build-all
 	@tools/run-tests $(@:test-%=%)
 
 test-slow: deps build-all
-	@tools/deps arm64 guest slow
+	@tools/deps install amd64 arm64 armv7 emulator guest portable slow release
 	@tools/run-tests slow
 
 test-release: deps build-all
-	@tools/deps install amd64 arm64 armv7 emulator guest portable slow release
+	@tools/deps install amd64 arm64 armv7 emulator guest portable release
 	@tools/run-tests release
 
 test-plugins:

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import shutil
 import socket
 import subprocess
 import time
@@ -10,8 +11,7 @@ import time
 import pytest
 
 import guest
-import static
-from lab import lan, netns
+from lab import lan, netns, tested_release
 from lab.folder import PATIENCE, Folder, Process, node
 from lab.netns import mac_bytes, until
 from lab.switched import QUIET, STEP, V4, V6, batch, namespaces, objects
@@ -92,9 +92,11 @@ def test_node_serves_migrates_and_fails(net):
     folder.put("all.yaml", node("oak", labels={"arch": "arm64"}),
                *(o for o in objects(preferredNodeSelectors=prefers_oak) if o != node("oak")))
     folder.write(".secret", "0123456789abcdef")
+    tested_release.made()
+    (root / "bin").mkdir()
+    shutil.copy(tested_release.FILES / "steellb-linux-arm64", root / "bin" / "steellb")
     try:
         guest.program("qemu-system-aarch64")
-        static.put_program(static.ARCHES["arm64"], root / "bin" / "steellb")
         kernel = guest.Kernel.fetch("arm64")
         boot = guest.qemu(kernel, guest.initramfs(kernel, root, ["virtio_pci", "virtio_net"], SCRIPT), 256)
     except Cannot as e:

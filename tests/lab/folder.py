@@ -27,6 +27,10 @@ def is_sanitizer_build():
     return sanitizers.is_instrumented(binary())
 
 
+def is_static_build():
+    return "INTERP" not in subprocess.run(["readelf", "--segments", binary()], check=True, capture_output=True, text=True).stdout
+
+
 # --- objects, as short as the tests need them ---
 
 

@@ -12,7 +12,7 @@ import pytest
 from lab import netns
 from lab.balanced import FLAGS, Balanced, example
 from lab.earlier import program_of
-from lab.folder import NODES, PATIENCE, binary, is_sanitizer_build, l2_advertisement, node
+from lab.folder import NODES, PATIENCE, binary, is_sanitizer_build, is_static_build, l2_advertisement, node
 from lab.forwarding import VIPS, Counter, broken, readable
 from lab.netns import until
 from lab.saved_rules import tables_after_boot
@@ -394,8 +394,8 @@ int open(const char *path, int flags, int mode) { return open64(path, flags, mod
 
 
 def test_a_node_with_ipvs_does_not_balance(idle, tmp_path):
-    if is_sanitizer_build():
-        pytest.skip("the sanitizers want to be loaded first")
+    if is_sanitizer_build() or is_static_build():
+        pytest.skip("the sanitizers want to be loaded first, and a static program loads no library")
     library = str(tmp_path / "ipvs.so")
     subprocess.run(["gcc", "-shared", "-fPIC", "-x", "c", "-", "-o", library], input=IPVS_SETTING, text=True, check=True)
     for name in NODES:

@@ -8,8 +8,8 @@ import subprocess
 
 import pytest
 
-from lab.folder import (PATIENCE, Folder, Process, documents, endpoints, is_sanitizer_build, l2_advertisement, node, plan, pool, service,
-                        steellb)
+from lab.folder import (PATIENCE, Folder, Process, documents, endpoints, is_sanitizer_build, is_static_build, l2_advertisement, node, plan,
+                        pool, service, steellb)
 from lab.lan import arp_fields, request
 from lab.netns import until
 
@@ -392,8 +392,8 @@ SLOW_DISK = "#include <unistd.h>\nint fsync(int fd) { (void)fd; sleep(2); return
 
 def test_run_on_a_slow_disk(web, tmp_path):
     """Addresses are answered for while the file is written."""
-    if is_sanitizer_build():
-        pytest.skip("the sanitizers want to be loaded first")
+    if is_sanitizer_build() or is_static_build():
+        pytest.skip("the sanitizers want to be loaded first, and a static program loads no library")
     library, unfinished = str(tmp_path / "slow.so"), web.folder.of(".pins.yaml.new")
     subprocess.run(["gcc", "-shared", "-fPIC", "-x", "c", "-", "-o", library], input=SLOW_DISK, text=True, check=True)
     web.processes["oak"] = Process(web.net, "oak", web.folder.path, "--pin", prefix=("env", "LD_PRELOAD=" + library)).ready()

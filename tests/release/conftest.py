@@ -1,56 +1,41 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One release of the last commit, which `make release` makes in a clone and pushes to a registry on loopback.
-
-STEELLB_RELEASE=FOLDER takes the files of a release from there instead; STEELLB_REGISTRY=PORT:STORAGE is the registry that it went to.
-"""
-import os
-import pathlib
+"""The parts of lab.tested_release."""
 import shutil
 import subprocess
 
 import pytest
 
-from lab.programs import ROOT
-from lab.registry import Registry, free_port
-from lab.releases import clone, make
+from lab import tested_release
+from lab.registry import Registry
 
 
 @pytest.fixture(scope="session")
-def served(tmp_path_factory):
-    port, _, storage = os.environ.get("STEELLB_REGISTRY", "0:").partition(":")
-    with Registry(storage or tmp_path_factory.mktemp("registry"), int(port)) as registry:
-        yield registry
+def made():
+    return tested_release.made()
 
 
 @pytest.fixture(scope="session")
-def downloads():
-    """The URL in the manifest for krew."""
-    return f"http://127.0.0.1:{free_port()}"
+def downloads(made):
+    return made.downloads
 
 
 @pytest.fixture(scope="session")
-def checkout(tmp_path_factory):
+def checkout(made):
     """A clone of the last commit."""
-    tree = clone(ROOT, tmp_path_factory.mktemp("checkout") / "steellb")
-    yield tree
-    shutil.rmtree(tree)
+    return tested_release.CHECKOUT
 
 
 @pytest.fixture(scope="session")
-def release(request):
+def release(made):
     """The folder with the files."""
-    if os.environ.get("STEELLB_RELEASE"):
-        return pathlib.Path(os.environ["STEELLB_RELEASE"]).resolve()
-    tree, served, downloads = map(request.getfixturevalue, ("checkout", "served", "downloads"))
-    done = make(tree, "release", REGISTRY=served.host, DOWNLOADS=downloads)
-    assert done.returncode == 0, done.stdout
-    return tree / "build" / "release"
+    return tested_release.FILES
 
 
 @pytest.fixture(scope="session")
-def registry(release, served):
-    """With the release in it."""
-    return served
+def registry(made, tmp_path_factory):
+    """With a copy of the release in it."""
+    with Registry(shutil.copytree(tested_release.STORAGE, tmp_path_factory.mktemp("registry") / "storage"), made.port) as served:
+        yield served
 
 
 @pytest.fixture(scope="session")

@@ -16,6 +16,8 @@ from lab import releases
 from lab.programs import ROOT
 from source import CACHE
 
+pytestmark = pytest.mark.portability
+
 BASE = CACHE / "debian-bookworm-bare"
 # How this machine reaches its package mirrors.
 NETWORK_FILES = ("/etc/resolv.conf", "/etc/hosts", "/etc/pip.conf", "/usr/local/share/ca-certificates")

@@ -20,6 +20,8 @@ from lab.netns import until
 from lab.objects import l2_advertisement, pool
 from lab.programs import PATIENCE, ROOT
 
+pytestmark = pytest.mark.portability
+
 HIDDEN = re.compile(r"apt|dpkg|docker|podman|meson|ninja|umoci|kubectl|helm|clang|python|cc$|.*gcc")
 
 

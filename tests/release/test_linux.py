@@ -224,6 +224,7 @@ def test_plan_cases(release, arch):
     assert done.returncode == 0, done.stdout
 
 
+@pytest.mark.portability
 @ARM
 def test_unit_tests(checkout, arch, tmp_path):
     """They link the same archives as the program, but the shared C library, for cmocka."""

@@ -14,7 +14,7 @@ import pytest
 import yaml
 
 import bundles
-from lab import earlier, runtime, web
+from lab import earlier, runtime, tested_release, web
 from lab.admission import enforcing
 from lab.client import ApiError
 from lab.folder import NODES
@@ -171,15 +171,15 @@ class Site:
 
 
 @pytest.fixture
-def site(release, registry, version, tmp_path):
+def site(made, release, version, tmp_path):
     """Its nodes have no image of SteelLB. Each namespace has the registry on its loopback, with a copy of the data."""
     if reason := runtime.missing():
         pytest.skip(reason)
-    storage = shutil.copytree(registry.storage, tmp_path / "registry")
+    storage = shutil.copytree(tested_release.STORAGE, tmp_path / "registry")
     shutil.copy(release / "steellb.yaml", tmp_path)
     with Lab(with_ours=False, server_args=enforcing("restricted", tmp_path)) as lab, contextlib.ExitStack() as stack:
         for ns in ("plane", *NODES):
-            stack.enter_context(Registry(storage, registry.port, lab.net, ns))
+            registry = stack.enter_context(Registry(storage, made.port, lab.net, ns))
         try:
             yield Site(lab, registry.host, version, tmp_path)
         finally:

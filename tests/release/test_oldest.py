@@ -13,6 +13,8 @@ import static
 from lab import releases
 from lab.programs import ROOT
 
+pytestmark = pytest.mark.portability
+
 BUILD = ROOT / "build-oldest"  # kept, so that the next run compiles only what has changed
 AMD64 = static.ARCHES["amd64"]
 

@@ -110,13 +110,13 @@ def test_krew_validates_and_installs_it(release, version, tmp_path):
     assert output(*env, "kubectl", "steellb", "version").startswith(f"steellb {version}\n")
 
 
-@pytest.mark.skipif("STEELLB_RELEASE" in os.environ, reason="needs the checkout of the release")
 class TestAgain:
     def test_version_is_not_replaced(self, checkout, registry):
         before = registry.blobs()
         done = make(checkout, "release", REGISTRY=registry.host)
         assert done.returncode != 0 and "is already there" in done.stdout and registry.blobs() == before
 
+    @pytest.mark.portability
     def test_another_folder_gives_the_same_bytes(self, checkout, release, registry, downloads, version, tmp_path):
         """It also completes a push that broke off before the chart: the registry has the image already, with the same digest."""
         tree = clone(checkout, tmp_path / "elsewhere")
