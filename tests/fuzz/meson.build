@@ -69,6 +69,8 @@ fuzz_targets = {
   'decode': [model],
   'decide_report': [decide],
   'speaker_report': [model],
+  'earlier_report': [diagnose],
+  'route_message': [net],
   'unrendered': [model],
   'values': [base],
   'web_upload': [web_documents],

@@ -9,6 +9,7 @@
 #include "base/timer.h"
 #include "net/attribute_wire.h"
 #include "net/netlink_socket.h"
+#include "net/route_wire.h"
 
 #include <errno.h>
 #include <event2/event_struct.h>
@@ -151,33 +152,11 @@ struct gateway_walk {
     void *arg;
 };
 
-static void tell_gateway(const struct gateway_walk *w, struct rd attributes)
-{
-    struct rd value = attribute_find(attributes, RTA_GATEWAY);
-
-    if (value.left == 4)
-        w->fn(w->arg, ip_v4(rd_u32(&value)));
-    else if (value.left == 16)
-        w->fn(w->arg, ip_v6(value.pos));
-}
-
 static void read_gateways(void *arg, const struct nlmsghdr *nlh)
 {
-    struct rd attributes = netlink_payload(nlh, 0), hops;
-    struct rtnexthop hop;
-    struct rtmsg route;
+    const struct gateway_walk *w = arg;
 
-    rd_copy(&attributes, &route, sizeof(route));
-    if (attributes.bad || route.rtm_dst_len != 0)
-        return;
-    tell_gateway(arg, attributes);
-    hops = attribute_find(attributes, RTA_MULTIPATH);
-    while (!hops.bad && hops.left >= sizeof(hop)) {
-        rd_copy(&hops, &hop, sizeof(hop));
-        if (hop.rtnh_len < sizeof(hop))
-            return;
-        tell_gateway(arg, rd_sub(&hops, hop.rtnh_len - sizeof(hop)));
-    }
+    route_gateways_read(netlink_payload(nlh, 0), w->fn, w->arg);
 }
 
 /* Uses a socket of its own, because only closing it ends an unfinished dump. */
