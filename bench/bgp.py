@@ -17,6 +17,17 @@
 The receiver is bgp_sink, which acts as all peers and only counts routes; BIRD is the router where kernel routes are needed. bgp_ideal
 encodes its UPDATE in advance. Each measurement starts an announcer on its own veth pair; announcers take turns. Goals of `table` are for
 --table 100000, which takes some minutes, and needs --patience 600.
+
+- The number in brackets is the ratio to BIRD.
+- Latency and CPU time include processing the command that adds a route. Starting the CLI of GoBGP or OpenBGPD counts only toward latency.
+- Latency is measured only for announcements. `steellb run` delays a withdrawal by 0.1 s, in case the removed file comes back.
+- Memory and CPU time are summed over FRR's bgpd and zebra, and over OpenBGPD's three processes.
+- In `dial`, BIRD waits for one second, which is its minimum. GoBGP waits for several seconds.
+- In `latency`, `bgp_ideal` and `engine` prepare the route in advance, and a single character triggers the announcement. The sender has a
+  dedicated CPU, as if it ran on a separate machine.
+- In `dial`, `latency` and `scale`, all processes use real-time priority.
+- In `silent`, the result is three BFD intervals minus the time since the last packet. That time varies randomly by up to one interval, so
+  use a large value for `--outages`.
 """
 import contextlib
 import os

@@ -72,6 +72,7 @@ def stall(cluster: Cluster, meter: Meter, node: str, seconds: float) -> None:
 
 
 def crash(cluster: Cluster, meter: Meter, node: str) -> None:
+    """A speaker gets SIGKILL, and the kubelet restarts it."""
     pod = cluster.speaker(node)
     if pod["status"]["containerStatuses"][0]["restartCount"]:  # the kubelet would delay a second restart by 10 s
         cluster.admin.delete("Pod", pod["metadata"]["name"], NAMESPACE)

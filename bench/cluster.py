@@ -17,6 +17,18 @@ the kernel at the other end of the node's cable times its frames. They take turn
 A measurement is stopped after --patience seconds, and its figures are printed as lower bounds.
 
 With --against, another build of SteelLB takes the place of MetalLB, and no goals are shown.
+
+It runs a real etcd, kube-apiserver and MetalLB. Unlike the builds for the tests, these use Go's default optimizations.
+- A measurement starts when the API server is idle.
+- Startup times include `ip netns exec` and `setpriv`, which add a few milliseconds for both products.
+- When a speaker starts, the other node's speaker is already running. SteelLB waits up to 0.5 s to find it before announcing anything.
+  MetalLB does not wait.
+- The API server counts the writes to Services, Events, Secrets and MetalLB's resources. MetalLB's controller rewrites the status of every
+  Service at startup, which shows as `writes` in the memory table.
+- `seen -> address seen` is the time between two watch events: the creation of a Service and the assignment of its IP. It is compared with
+  the round-trip time of a PUT request. The script uses real-time priority for this measurement.
+- `address seen -> frame` can be negative, because the speaker may receive the watch event before the script does.
+- `>` marks a lower bound, which is the value reached at the timeout (`--patience`). `<` marks a ratio to such a value.
 """
 import os
 import statistics
