@@ -22,6 +22,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     CLEANUP(xfreep) struct nlmsghdr *h = netlink_input(bytes, len);
 
-    read_neighbour(&(struct neighbour_walk){IFINDEX, check, h}, h);
+    read_neighbour(&(struct neighbour_walk){IFINDEX, check, h, 0}, h);
     return 0;
 }

@@ -4,7 +4,8 @@
  *
  * A socket that sees outgoing frames would make the kernel clone every packet. So the kernel's ARP
  * frames are inferred from the incoming ones for the interface's own IPs: it replies to each
- * request, and it has asked for each reply.
+ * request, and it has asked for each reply. Requests without a reply show in its neighbor table.
+ * For example, it asks for an announced IP itself if kube-proxy has no rule for a probe.
  */
 #include "base/fd.h"
 #include "base/mem.h"
@@ -17,6 +18,7 @@
 
 enum { OWN_MAX = 8, READ_BATCH = 64 };
 enum { TARGET_IP_AT = ETH_HLEN + 24 };
+#define RECOUNT_NS (20 * NS_PER_MS)
 
 struct own_ips {
     uint32_t ifindex, count;
@@ -29,6 +31,8 @@ struct arp_meter {
     struct ip probed; /* by the last probe, whose request is already counted */
     int fd;           /* negative: the kernel's frames are not counted */
     struct event event;
+    unsigned unresolved; /* routes_count_unresolved */
+    struct mono recount_at;
 };
 
 /* --- the kernel's frames --- */
@@ -123,8 +127,17 @@ void arp_meter_count(const struct l2_interface *i, enum ip_family family, unsign
 
 struct mono arp_meter_ask(const struct l2_interface *i, enum arp_use use, struct mono now)
 {
-    return i->meter != NULL ? arp_budget_ask(&i->meter->budget, use, i->l2->arp_rate, now)
-                            : (struct mono){0};
+    struct arp_meter *m = i->meter;
+    int64_t rate;
+
+    if (m == NULL)
+        return (struct mono){0};
+    if (!mono_before(now, m->recount_at) && l2_routes(i->l2) != NULL) {
+        m->unresolved = routes_count_unresolved(l2_routes(i->l2), i->iface.ifindex);
+        m->recount_at = mono_add(now, RECOUNT_NS);
+    }
+    rate = i->l2->arp_rate - (int64_t)m->unresolved;
+    return arp_budget_ask(&m->budget, use, rate > 1 ? rate : 1, now);
 }
 
 bool l2_interface_is_paced(struct l2_interface *i, enum ip_family family, struct mono now)

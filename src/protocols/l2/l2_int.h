@@ -14,6 +14,7 @@
 #include "l2/ndp.h"
 #include "l2/owner_wire.h"
 #include "net/interfaces.h"
+#include "net/routes.h"
 
 /* A holder of an address, and the interfaces that it has requested. */
 struct holder {
@@ -128,6 +129,16 @@ static inline void l2_interface_pace(struct l2_interface *i, enum ip_family fami
 {
     if (family == IP_V4 && i->l2->arp_gap_ns > 0)
         i->arp_at = mono_add(now, frames * i->l2->arp_gap_ns);
+}
+
+/* NULL if the socket cannot be opened. */
+static inline struct routes *l2_routes(struct l2 *l2)
+{
+    CLEANUP(err_done) struct err err = {0};
+
+    if (l2->routes == NULL && routes_new(&l2->routes, l2->base, NULL, NULL, &err) < 0)
+        return NULL;
+    return l2->routes;
 }
 
 /* --- arp_meter.c --- */

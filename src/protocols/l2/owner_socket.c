@@ -132,13 +132,11 @@ enum fit { FIT_NONE, FIT_ALLOWED, FIT_ROUTE, FIT_SUBNET };
 /* The reply is zeroed if there is no route. */
 static struct route_reply route_to(struct l2 *l2, struct ip ip, uint32_t device)
 {
-    CLEANUP(err_done) struct err err = {0};
     const struct route_question q = {.to = ip, .device = device};
     struct route_reply route;
 
-    if (l2->routes == NULL && routes_new(&l2->routes, l2->base, NULL, NULL, &err) < 0)
-        return (struct route_reply){0};
-    return routes_ask(l2->routes, &q, &route) ? route : (struct route_reply){0};
+    return l2_routes(l2) != NULL && routes_ask(l2->routes, &q, &route) ? route
+                                                                       : (struct route_reply){0};
 }
 
 struct target {

@@ -120,6 +120,7 @@ struct neighbour_walk {
     uint32_t ifindex;
     neighbour_fn fn;
     void *arg;
+    uint16_t states; /* 0: any */
 };
 
 static void read_neighbour(void *arg, const struct nlmsghdr *nlh)
@@ -129,22 +130,47 @@ static void read_neighbour(void *arg, const struct nlmsghdr *nlh)
     struct neighbour n = {0};
 
     if (mnl_nlmsg_get_payload_len(nlh) >= sizeof(*head) && head->ndm_ifindex == (int)w->ifindex &&
-        (head->ndm_state & NUD_NOARP) == 0)
+        (head->ndm_state & NUD_NOARP) == 0 &&
+        (w->states == 0 || (head->ndm_state & w->states) != 0))
         (void)mnl_attr_parse(nlh, sizeof(*head), read_neighbour_attr, &n); /* it never stops */
     if (n.ip.family != IP_NONE)
         w->fn(w->arg, n.ip, n.times.ndm_confirmed);
 }
 
 /* Does not block: the kernel writes the next part of a dump while the last one is read. */
-void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
-                           neighbour_fn fn, void *arg)
+static void walk_neighbours(struct routes *r, enum ip_family family, struct neighbour_walk walk)
 {
     CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
     const struct ndmsg head = {.ndm_family = family == IP_V4 ? AF_INET : AF_INET6};
 
     netlink_begin(&w, RTM_GETNEIGH, NLM_F_DUMP, &head, sizeof(head));
-    netlink_put_u32(&w, NDA_IFINDEX, ifindex);
-    (void)netlink_exchange(r->ask, &w, read_neighbour, &(struct neighbour_walk){ifindex, fn, arg});
+    netlink_put_u32(&w, NDA_IFINDEX, walk.ifindex);
+    (void)netlink_exchange(r->ask, &w, read_neighbour, &walk);
+}
+
+void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
+                           neighbour_fn fn, void *arg)
+{
+    walk_neighbours(r, family, (struct neighbour_walk){ifindex, fn, arg, 0});
+}
+
+static void count_neighbour(void *arg, struct ip ip, uint32_t age)
+{
+    unsigned *count = arg;
+
+    (void)ip;
+    (void)age;
+    (*count)++;
+}
+
+unsigned routes_count_unresolved(struct routes *r, uint32_t ifindex)
+{
+    unsigned count = 0;
+
+    walk_neighbours(
+        r, IP_V4,
+        (struct neighbour_walk){ifindex, count_neighbour, &count, NUD_INCOMPLETE | NUD_PROBE});
+    return count;
 }
 
 struct gateway_walk {

@@ -456,6 +456,18 @@ static void counts_replies_and_frames_of_the_kernel(void **state)
     assert_int_equal(fake_responders.rounds, 2);
 }
 
+static void counts_unanswered_requests_of_the_kernel(void **state)
+{
+    begin(state, STANDING_MAJORITY, 6);
+    fake_unresolved_set(4);
+    pass(2); /* a round of two frames */
+    assert_true(may_probe(vip(1)));
+    assert_false(may_probe(vip(2)));
+    fake_unresolved_set(0);
+    pass(50);
+    assert_true(may_probe(vip(2)));
+}
+
 static void does_not_pace_ipv6(void **state)
 {
     begin(state, STANDING_MAJORITY, 10);
@@ -490,6 +502,7 @@ int main(void)
         cmocka_unit_test_teardown(paces_first_rounds_before_repeats, end),
         cmocka_unit_test_teardown(paces_questions, end),
         cmocka_unit_test_teardown(counts_replies_and_frames_of_the_kernel, end),
+        cmocka_unit_test_teardown(counts_unanswered_requests_of_the_kernel, end),
         cmocka_unit_test_teardown(does_not_pace_ipv6, end),
     };
 

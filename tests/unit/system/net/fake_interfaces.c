@@ -34,6 +34,7 @@ static struct {
     uint32_t unrouted;
     struct ip gateway;
     uint32_t gateway_ifindex;
+    unsigned unresolved;
 } host;
 
 void fake_interfaces_reset(void)
@@ -220,6 +221,17 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
         }
     }
     return best > 0;
+}
+
+void fake_unresolved_set(unsigned count)
+{
+    host.unresolved = count;
+}
+
+unsigned routes_count_unresolved(struct routes *r, uint32_t ifindex)
+{
+    (void)r, (void)ifindex;
+    return host.unresolved;
 }
 
 void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
