@@ -39,7 +39,9 @@ def without_expressions(folder, *names):
     with open(binary(), "rb") as original:
         code = original.read()
     for name in names:
-        code = code.replace(f"\0{name}\0".encode(), f"\0{name.swapcase()}\0".encode())
+        # In the static program, the linker may store a name as the end of a library's string.
+        whole = next(text for text in (f"\0{name}\0".encode(), f"{name}\0".encode()) if text in code)
+        code = code.replace(whole, whole.swapcase())
     copy = folder / "steellb"
     copy.write_bytes(code)
     copy.chmod(0o755)
