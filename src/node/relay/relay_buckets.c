@@ -32,7 +32,8 @@ static void race(const struct bucket_node **owners, size_t vacant, size_t step, 
 
         for (struct runner *r = all; r < all + count; r++) {
             for (uint32_t i = 0; i < r->node->weight && r->room > 0; i++) {
-                const size_t first = random_below(&r->sequence, RELAY_BUCKETS) / step * step;
+                const size_t first =
+                    (size_t)random_below(&r->sequence, RELAY_BUCKETS) / step * step;
 
                 if (owners[first] != NULL)
                     continue;
@@ -63,7 +64,7 @@ static void race_for_shares(const struct bucket_node **owners, size_t step, stru
         size_t share;
 
         sum += nodes[i].weight;
-        share = (sum * RELAY_BUCKETS + total / 2) / total - given;
+        share = (size_t)((sum * RELAY_BUCKETS + total / 2) / total) - given;
         given += share;
         runners[i] =
             runner_of(&nodes[i], step == 1 ? share % RELAY_BLOCK : share / step * step, step);
