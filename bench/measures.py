@@ -274,6 +274,10 @@ def idle(setting, contestant, count, nodes, length):
             forwarding = status["connectionForwarding"]
             assert forwarding["active"] and any(len(link["peers"]) == nodes - 1 for link in forwarding["links"]), forwarding
             assert status["fastDetection"] == "on" and any(a["answers"] for a in status["asking"]), name + " lacks heartbeats or probes"
+    for name in names:  # in the next measurement, a node's rules would still pass as a peer
+        for line in setting.worlds.net.run(name, "nft", "list", "tables").splitlines():
+            if "steellb" in line:
+                setting.worlds.net.run(name, "nft", "delete " + line)
     assert quiet, "%s did not become quiet" % contestant.name
     found = {}
     for (role, programs), a, b in zip(roles_of.items(), after, before, strict=True):
