@@ -755,4 +755,3 @@ bool membership_lacks_carrier(const struct membership *m)
 {
     return cuts_gossip(m, &m->own.interfaces);
 }
-
