@@ -18,10 +18,19 @@ static void check(void *arg, struct ip ip, uint32_t age)
     assert(head->ndm_ifindex == IFINDEX && (ip.family == IP_V4 || ip.family == IP_V6));
 }
 
+static void check_incomplete(void *arg, struct ip ip, uint32_t age)
+{
+    const struct ndmsg *head = mnl_nlmsg_get_payload(arg);
+
+    check(arg, ip, age);
+    assert((head->ndm_state & NUD_INCOMPLETE) != 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     CLEANUP(xfreep) struct nlmsghdr *h = netlink_input(bytes, len);
 
     read_neighbour(&(struct neighbour_walk){IFINDEX, check, h, 0}, h);
+    read_neighbour(&(struct neighbour_walk){IFINDEX, check_incomplete, h, NUD_INCOMPLETE}, h);
     return 0;
 }
