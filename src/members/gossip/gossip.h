@@ -36,7 +36,8 @@ struct gossip_session_options {
                     struct gossip_part bytes); /* from a peer's gossip_hand_on or gossip_note */
     void (*parting)(void *arg, struct gossip_part bytes); /* a note from a peer that has left */
     void (*left)(void *arg); /* after gossip_session_leave: the others have been told */
-    struct mono (*watched)(void *arg, struct mono at); /* gives gossip_set_watched its argument */
+    /* Returns the last round of heartbeats until `at`, or an unset time; see gossip_set_watched. */
+    struct mono (*watched)(void *arg, struct mono at);
     void *arg;
 };
 

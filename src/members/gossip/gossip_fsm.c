@@ -142,7 +142,8 @@ static void probe_done(struct gossip *g)
     free(g->relays);
 }
 
-enum { SPARE_PROBES = 2 }; /* after one that was answered at once */
+/* After a prompt answer, so many probes are skipped while heartbeats watch all members. */
+enum { SPARE_PROBES = 2 };
 
 static void on_ack(struct gossip *g, uint32_t seq)
 {
@@ -332,7 +333,7 @@ static void probe_start(struct gossip *g)
         return;
     if (is_watched && g->spare_probes > 0 && !has_new_meta) {
         g->spare_probes--;
-        g->heard = g->now; /* by heartbeats */
+        g->heard = g->now; /* our own pause must not count as silence of the members */
         return;
     }
     g->spare_probes = 0;

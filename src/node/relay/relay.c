@@ -20,7 +20,7 @@
 #define SURVEY_NS (10 * NS_PER_SEC)
 #define UNNEEDED_NS (60 * NS_PER_SEC) /* a link loses its routes while it is down */
 #define GRACE_NS (5 * NS_PER_SEC)     /* relay_obstacle */
-#define RESTLESS_NS (10 * NS_PER_SEC) /* without calm rounds, after any event */
+#define RESTLESS_NS (10 * NS_PER_SEC) /* an event prevents calm rounds for this long */
 
 struct relay {
     struct relay_options options;
@@ -156,6 +156,7 @@ static void report(struct relay *r, struct mono now, const char *obstacle)
 
 /* --- rounds --- */
 
+/* Returns to one round per second, because an event may soon cause packets to be forwarded. */
 static void stir(struct relay *r)
 {
     r->restless_until = mono_add(mono_now(), RESTLESS_NS);

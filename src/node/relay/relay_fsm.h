@@ -17,7 +17,7 @@
 #include "relay/relay_wire.h"
 
 #define RELAY_ROUND_NS NS_PER_SEC
-#define RELAY_CALM_ROUND_NS (2 * NS_PER_SEC) /* the kernel keeps its news for 3 s */
+#define RELAY_CALM_ROUND_NS (2 * NS_PER_SEC) /* must be below NEWS_MS of relay_table.c */
 #define RELAY_FAST_ROUND_NS (50 * NS_PER_MS) /* while a peer comes or goes */
 
 /* What the membership knows. It notices a failure before the tests do. */

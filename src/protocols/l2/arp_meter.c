@@ -5,7 +5,7 @@
  * A socket that sees outgoing frames would make the kernel clone every packet. So the kernel's ARP
  * frames are inferred from the incoming ones for the interface's own IPs: it replies to each
  * request, and it has asked for each reply. Requests without a reply show in its neighbor table.
- * For example, it asks for an announced IP itself if kube-proxy has no rule for a probe.
+ * For example, if kube-proxy has no rule for an IP, the kernel resolves it to forward a probe.
  */
 #include "base/fd.h"
 #include "base/mem.h"

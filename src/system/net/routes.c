@@ -7,7 +7,6 @@
 
 #include "base/mem.h"
 #include "base/timer.h"
-#include "net/attribute_wire.h"
 #include "net/netlink_socket.h"
 #include "net/route_wire.h"
 

@@ -30,7 +30,7 @@ enum {
     FLOW_IDLE_MS = 900000,
     SMALL_SET_MAX = 65540,
     LIKELY_MS = 10000,
-    NEWS_MS = 3000,                         /* the speaker reads such a set every 2 s or less */
+    NEWS_MS = 3000,                         /* the speaker reads these sets at least every 2 s */
     TEST_LEASE_MS = RELAY_LEASE_MS - 10000, /* peers must stop asking before the rules expire */
     ASKS_PER_SECOND = 20000,
     GUESS_BURST = 5 * ASKS_PER_SECOND,
