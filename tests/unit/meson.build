@@ -326,6 +326,7 @@ foreach name, deps : {
   'speaker/speaker_feed': [speaker_bench, speaker_router, speaker],
   'speaker/speaker_findings': [speaker_bench, speaker_router, whole['kube/fake_writes'], speaker],
   'speaker/response_memory': [whole['kube/fake_server'], whole['net/fake_clock'], whole['kube/fake_writes'], speaker],
+  'speaker/report_pause': [speaker],
   'speaker/service_table': [speaker],
   'speaker/speaker_nodes': [speaker_bench, speaker],
   'speaker/speaker_reports': [speaker_bench, speaker_router, speaker],

@@ -17,7 +17,7 @@
 #define SPREAD_NS (250 * NS_PER_MS)      /* for each speaker */
 #define PAUSE_PER_KEY_NS (5 * NS_PER_MS) /* a large object is written less often */
 #define IN_A_ROW_NS (5 * NS_PER_SEC)     /* from a sync to the next new key */
-#define ROW_PAUSE_MAX_NS (30 * NS_PER_SEC)
+#define ROW_PAUSE_MAX_NS (60 * NS_PER_SEC)
 #define LONGEST_PAUSE_NS (300 * NS_PER_SEC) /* after errors, and between reads for the same key */
 
 struct response_memory {

@@ -232,7 +232,7 @@ void service_event_monitor(void *arg, struct announced *announced,
                      xasprintf("probed from node \"%s\": %s", sp->options->node, change->text));
     if (change->kind == MONITOR_IN_USE || change->kind == MONITOR_CONTESTED)
         tell_pool(sp, s, change);
-    findings_changed(arg, change->kind != MONITOR_DIFFERS);
+    findings_on_monitor(arg, change);
 }
 
 /* --- notAnnounced Events --- */

@@ -19,8 +19,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FIRST_PAUSE_NS NS_PER_SEC
-#define LONGEST_PAUSE_NS (16 * NS_PER_SEC)
 #define KEY_CHECK_NS (5 * NS_PER_SEC)
 
 enum { SILENT_MAX = 100 }; /* lines of the annotation */
@@ -290,7 +288,7 @@ static bool update_errors(struct speaker *sp)
         session_errors_update(&f->errors, announcer_peering(sp->announcer), mono_now());
 
     if (f->errors.by_peer.count > 0)
-        timer_in(&f->error_timer, LONGEST_PAUSE_NS);
+        timer_in(&f->error_timer, REPORT_USUAL_NS);
     else
         timer_stop(&f->error_timer);
     return has_changed;
@@ -317,7 +315,7 @@ static void publish(void *arg)
     sp->findings.had_silent |= c.count > 0 && cause_outcome(c.findings[0].cause) == OUTCOME_FAILS;
     annotate_silent(sp, &c);
     config_state_publish(sp->config_state, text);
-    sp->findings.published = mono_now();
+    report_pause_on_write(&sp->findings.pause, mono_now());
     sp->findings.had_ipvs = r.proxy == PROXY_IPVS;
     /* There is no event for gossip with another key. */
     if (r.unreached.count > 0 && !r.hears_other_key)
@@ -347,18 +345,25 @@ static void on_error_timer(void *arg)
         publish(arg);
 }
 
-void findings_changed(struct speaker *sp, bool is_urgent)
+static void publish_within(struct speaker *sp, int64_t limit_ns)
 {
     struct findings *f = &sp->findings;
-    bool is_pending = timer_is_pending(&f->timer);
 
-    if (sp->config_state == NULL || (is_pending && (!is_urgent || f->pause_ns == FIRST_PAUSE_NS)))
-        return;
-    if (is_urgent || !mono_is_set(f->published) || mono_sub(mono_now(), f->published) > f->pause_ns)
-        f->pause_ns = FIRST_PAUSE_NS;
-    else if (f->pause_ns < LONGEST_PAUSE_NS)
-        f->pause_ns *= 2;
-    timer_in(&f->timer, f->pause_ns);
+    if (sp->config_state != NULL && report_pause_on_change(&f->pause, limit_ns, mono_now()))
+        timer_at(&f->timer, f->pause.due);
+}
+
+void findings_changed(struct speaker *sp, bool is_urgent)
+{
+    publish_within(sp, is_urgent ? REPORT_URGENT_NS : REPORT_USUAL_NS);
+}
+
+void findings_on_monitor(struct speaker *sp, const struct monitor_change *change)
+{
+    if (change->is_first_answer)
+        publish_within(sp, REPORT_ROUTINE_NS);
+    else
+        findings_changed(sp, change->kind != MONITOR_DIFFERS);
 }
 
 /* The controller must learn of IPVS quickly, because node IPs break such a cluster. */

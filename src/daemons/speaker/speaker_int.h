@@ -20,6 +20,7 @@
 #include "kube/kube_config_state.h"
 #include "model/fault.h"
 #include "model/speaker_report.h"
+#include "speaker/report_pause.h"
 #include "speaker/service_table.h"
 #include "speaker/session_errors.h"
 #include "speaker/speaker_options.h"
@@ -277,8 +278,7 @@ struct speaker {
     struct timer report_timer;
     struct findings {
         struct timer timer;
-        int64_t pause_ns;       /* of the timer, when it was last set */
-        struct mono published;  /* unset: never */
+        struct report_pause pause;
         struct timer key_timer; /* runs while gossip does not reach a speaker */
         bool heard_other_key;   /* during that time */
         bool had_ipvs;          /* in the last report */
@@ -381,6 +381,7 @@ void service_events_done(struct speaker *sp);
 
 /* speaker_findings.c. `is_urgent`: an address has begun or ceased to fail. */
 void findings_changed(struct speaker *sp, bool is_urgent);
+void findings_on_monitor(struct speaker *sp, const struct monitor_change *change);
 void findings_on_interfaces(struct speaker *sp);
 void findings_init(struct speaker *sp);
 void findings_done(struct speaker *sp);

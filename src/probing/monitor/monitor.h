@@ -34,8 +34,9 @@ struct monitor_change {
         MONITOR_IN_USE,   /* another host had it before it was announced here */
         MONITOR_MOVED,    /* this node announces it, because clients could not reach the last one */
     } kind;
-    uint32_t announcer; /* of the monitor_wish; 0: not known */
-    const char *text;   /* what a client sees; "" for MONITOR_DIFFERS */
+    uint32_t announcer;   /* of the monitor_wish; 0: not known */
+    const char *text;     /* what a client sees; "" for MONITOR_DIFFERS */
+    bool is_first_answer; /* nothing was known of the address before */
 };
 
 /* The name for the Event and the log line, such as "addressSilent"; NULL: none. */

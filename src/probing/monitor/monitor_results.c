@@ -80,6 +80,7 @@ void monitor_report(struct monitor *m, struct watched *w, const char *text)
         c.kind = MONITOR_DIFFERS;
     else if (cause_outcome(f.cause) == OUTCOME_ANSWERS)
         c.kind = MONITOR_BACK;
+    c.is_first_answer = w->reported == CAUSE_NOT_PROBED && f.cause == CAUSE_ACCEPTED;
     c.ip = w->ip;
     c.announcer = w->announcer;
     c.text = c.kind != MONITOR_DIFFERS ? f.text : "";
