@@ -11,6 +11,7 @@ import threading
 
 import pytest
 
+from lab import sanitizers
 from lab.folder import PATIENCE, Process, ask, binary, endpoints, l2_advertisement, pool, service, steellb
 from lab.netns import until
 
@@ -291,6 +292,7 @@ def test_realtime(web):
     if "cannot raise the priority" not in oak.log():
         policy = os.sched_getscheduler(oak.pid()) & ~os.SCHED_RESET_ON_FORK
         assert policy == os.SCHED_RR or os.getpriority(os.PRIO_PROCESS, oak.pid()) == -15
+        assert policy != os.SCHED_RR or not sanitizers.is_instrumented(binary())
     assert oak.status()["node"] == "oak"
 
 

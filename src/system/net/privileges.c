@@ -111,13 +111,22 @@ int caps_drop(uint64_t keep, const struct caps_user *user, struct err *err)
     return 0;
 }
 
+/* It has an address only if the runtime of a sanitizer is linked. */
+extern const char sanitizer_runtime __asm__("__sanitizer_set_report_path") __attribute__((weak));
+
+bool has_sanitizer(void)
+{
+    return &sanitizer_runtime != NULL;
+}
+
 enum { NICE = -15 };
 
 void realtime_begin(void)
 {
     const struct sched_param lowest = {.sched_priority = sched_get_priority_min(SCHED_RR)};
 
-    if (sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, &lowest) == 0)
+    /* A sanitizer's runtime can spin while it waits for a thread, and would stall the machine. */
+    if (!has_sanitizer() && sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK, &lowest) == 0)
         return;
     if (setpriority(PRIO_PROCESS, 0, NICE) < 0)
         log_warn("cannot raise the priority of this process: on a busy machine heartbeats and BFD "

@@ -29,6 +29,9 @@ NODISCARD int caps_drop(uint64_t keep, const struct caps_user *user, struct err 
 /* Whether the capability is in the permitted set of this process. */
 bool caps_has(unsigned cap);
 
+/* A build with a sanitizer needs more system calls, and gets no real-time priority. */
+bool has_sanitizer(void);
+
 /*
  * Requests the lowest real-time priority, else a better nice value; logs a failure. On a busy
  * machine, late heartbeats look like a dead node and late BFD packets like a dead path. To be

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "net/privileges.h"
 #include "net/syscall_list.h"
 
 #include <assert.h>
@@ -19,8 +20,7 @@
 
 /* --- what this process needs --- */
 
-/* These have an address only if the runtime of a sanitizer, or that of gcov, is linked. */
-extern const char sanitizer_runtime __asm__("__sanitizer_set_report_path") __attribute__((weak));
+/* It has an address only if the runtime of gcov is linked. */
 extern const char gcov_runtime __asm__("__gcov_master") __attribute__((weak));
 
 /* The first object is the program. */
@@ -54,7 +54,7 @@ static unsigned users_of(const struct syscall_filter_options *o)
     (void)dl_iterate_phdr(find_interpreter, &is_dynamic);
     return user_of_role(o->role) | (o->writes_files ? FOR_PIN : 0) |
            (is_dynamic ? FOR_DYNAMIC : 0) |
-           (&sanitizer_runtime != NULL || &gcov_runtime != NULL ? FOR_TOOLS : 0);
+           (has_sanitizer() || &gcov_runtime != NULL ? FOR_TOOLS : 0);
 }
 
 /* --- the BPF program --- */
