@@ -112,7 +112,7 @@ const char *relay_link_obstacle(const struct relay_link *l)
     if (l->error < 0)
         return "the kernel rejects the rules; load the modules nf_tables, nft_ct, nft_limit, "
                "nft_dup_ipv4 and nft_dup_ipv6 (or nft_compat and xt_TEE in place of the last two), "
-               "and on older kernels nft_counter and nft_objref";
+               "and on older kernels nft_counter and nft_objref; Linux 5.4 is the minimum";
     if (!l->round.memory.has_proxy)
         return "kube-proxy does not run here in iptables, nftables or IPVS mode";
     return l->has_table ? NULL : "the rules are not written yet";
