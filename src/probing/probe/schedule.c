@@ -55,6 +55,7 @@ struct schedule_group {
     struct mono added;            /* the last address, whoever probes it */
     struct scheduled **batch_end; /* in QUEUE_NEW */
     uint32_t wait;                /* addresses of other probers in this batch, since our last */
+    bool is_reordered; /* addresses have left or changed their prober, so the waits are wrong */
 };
 
 /* --- queues --- */
@@ -144,6 +145,7 @@ static size_t join(struct schedule *s, struct schedule_place at, struct mono now
     if (g->total == 0 || mono_sub(now, g->added) >= BATCH_NS) {
         g->batch_end = &g->queues[QUEUE_NEW].first;
         g->wait = 0;
+        g->is_reordered = g->is_reordered && g->queues[QUEUE_NEW].first != NULL;
     }
     g->added = now;
     g->total++;
@@ -155,6 +157,7 @@ static void leave(struct schedule *s, struct schedule_group *g)
 {
     struct node *n = g->node;
 
+    g->is_reordered = true;
     g->total--;
     if (--n->total == 0)
         node_free(map_del(&s->nodes, &n->hash, sizeof(n->hash)));
@@ -274,8 +277,13 @@ static struct mono due_in(const struct schedule *s, const struct schedule_group 
     switch (kind) {
     case QUEUE_RETRY:
         break;
-    case QUEUE_NEW: /* some of those that it waits for may be gone */
-        at = mono_add(not_before(at, g->last_new, ns), (int64_t)(a->wait % g->total) * ns);
+    case QUEUE_NEW:
+        if (!g->is_reordered)
+            at = mono_add(not_before(at, g->last_new, ns), a->wait * ns);
+        else if (mono_is_set(g->last_new) && mono_before(at, g->last_new))
+            at = mono_add(g->last_new, own_ns);
+        else /* the first of its batch */
+            at = mono_add(at, a->wait * ns % (2 * own_ns));
         break;
     case QUEUE_FAILING:
         at = not_before(at, g->last_failing, own_ns + ns);

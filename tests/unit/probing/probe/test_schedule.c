@@ -232,6 +232,47 @@ static void test_probers_share_the_turns_of_a_node(void **state)
     }
 }
 
+/* Speakers start one after another, so each first takes node 0 for the prober of all addresses. */
+static void begin_with_one_prober(struct probers *p, size_t count, size_t addresses)
+{
+    uint64_t random = count;
+
+    begin(p, count, 0);
+    for (size_t i = 0; i < addresses; i++)
+        add(p, i, 0, oak);
+    p->now = mono_add(p->now, NS_PER_SEC / 2);
+    for (size_t i = 0; i < addresses; i++) {
+        const size_t prober = (size_t)random_below(&random, count);
+
+        if (prober == 0)
+            continue;
+        schedule_remove(&p->all[0], &p->addresses[i].scheduled);
+        add(p, i, prober, oak);
+        for (size_t k = 1; k < count; k++)
+            schedule_uncount(&p->all[k], oak.node, 1);
+    }
+}
+
+static void test_changed_probers_begin_soon_and_keep_their_share(void **state)
+{
+    static struct probers p;
+
+    (void)state;
+    for (size_t count = 2; count <= 10; count++) {
+        size_t probed = 0;
+
+        begin_with_one_prober(&p, count, 300);
+        run(&p, 3 * (int)count);
+        for (size_t k = 0; k < count; k++)
+            assert_true(mono_is_set(p.all[k].last));
+        run(&p, 100 - 3 * (int)count);
+        for (size_t i = 0; i < 300; i++)
+            probed += p.addresses[i].longest_pause_ns > 0;
+        assert_in_range(probed, 90, 105);
+        end(&p);
+    }
+}
+
 /* During the first pass, and after it. */
 static void test_new_and_failing_addresses_go_first(void **state)
 {
@@ -332,6 +373,7 @@ int main(void)
         cmocka_unit_test(test_failure_ends_when_all_probes_return),
         cmocka_unit_test(test_five_a_second),
         cmocka_unit_test(test_probers_share_the_turns_of_a_node),
+        cmocka_unit_test(test_changed_probers_begin_soon_and_keep_their_share),
         cmocka_unit_test(test_new_and_failing_addresses_go_first),
         cmocka_unit_test(test_few_addresses_do_not_wait_for_many),
         cmocka_unit_test(test_random),
