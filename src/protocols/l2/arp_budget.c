@@ -44,6 +44,6 @@ struct mono arp_budget_ask(struct arp_budget *b, enum arp_use use, int64_t rate,
         *until = mono_add(now, uses[use].patience_ns);
     if (mono_before(now, *until))
         return mono_earlier(at, *until);
-    *until = use == ARP_USE_FAILOVER ? now : (struct mono){0};
+    *until = use == ARP_USE_FAILOVER || use == ARP_USE_WITNESS ? now : (struct mono){0};
     return (struct mono){0};
 }

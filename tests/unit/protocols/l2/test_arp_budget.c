@@ -68,8 +68,8 @@ static void clients_starve_nothing(void **state)
     assert_int_equal(turns_beside_clients(ARP_USE_PROBE), 16);
     assert_int_equal(turns_beside_clients(ARP_USE_REPEAT), 16);
     assert_int_equal(turns_beside_clients(ARP_USE_CONFLICT), 16);
-    assert_int_equal(turns_beside_clients(ARP_USE_WITNESS), 39);
-    assert_int_equal(turns_beside_clients(ARP_USE_FAILOVER), 97); /* it has waited once */
+    assert_int_equal(turns_beside_clients(ARP_USE_WITNESS), 98); /* these wait only once */
+    assert_int_equal(turns_beside_clients(ARP_USE_FAILOVER), 97);
 }
 
 static void cancelled_frame_leaves_no_turn(void **state)
