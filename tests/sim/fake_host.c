@@ -259,13 +259,12 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
     return true;
 }
 
-/* For IPv6 there is no default route. */
-unsigned routes_count_unresolved(struct routes *r, uint32_t ifindex)
+void routes_each_unresolved(struct routes *r, uint32_t ifindex, neighbour_fn fn, void *arg)
 {
-    (void)r, (void)ifindex;
-    return 0;
+    (void)r, (void)ifindex, (void)fn, (void)arg;
 }
 
+/* For IPv6 there is no default route. */
 void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
                            neighbour_fn fn, void *arg)
 {

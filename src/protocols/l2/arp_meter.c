@@ -4,8 +4,10 @@
  *
  * A socket that sees outgoing frames would make the kernel clone every packet. So the kernel's ARP
  * frames are inferred from the incoming ones for the interface's own IPs: it replies to each
- * request, and it has asked for each reply. Requests without a reply show in its neighbor table.
- * For example, if kube-proxy has no rule for an IP, the kernel resolves it to forward a probe.
+ * request, and it has asked for each reply. If kube-proxy has no rule for an announced IP, the
+ * kernel asks for it in vain to forward a probe. That shows in its neighbor table. Requests for
+ * dead hosts do not count, because they could slow down failovers for as long as a Pod sends to
+ * them.
  */
 #include "base/fd.h"
 #include "base/mem.h"
@@ -31,7 +33,7 @@ struct arp_meter {
     struct ip probed; /* by the last probe, whose request is already counted */
     int fd;           /* negative: the kernel's frames are not counted */
     struct event event;
-    unsigned unresolved; /* routes_count_unresolved */
+    unsigned unresolved; /* announced IPs that the kernel asks for */
     struct mono recount_at;
 };
 
@@ -125,6 +127,19 @@ void arp_meter_count(const struct l2_interface *i, enum ip_family family, unsign
         arp_budget_count(&i->meter->budget, frames, mono_now());
 }
 
+struct unresolved_count {
+    const struct l2 *l2;
+    struct arp_meter *meter;
+};
+
+static void count_unresolved(void *arg, struct ip ip, uint32_t age)
+{
+    const struct unresolved_count *c = arg;
+
+    (void)age;
+    c->meter->unresolved += address_find(c->l2, ip) != NULL;
+}
+
 struct mono arp_meter_ask(const struct l2_interface *i, enum arp_use use, struct mono now)
 {
     struct arp_meter *m = i->meter;
@@ -133,7 +148,9 @@ struct mono arp_meter_ask(const struct l2_interface *i, enum arp_use use, struct
     if (m == NULL)
         return (struct mono){0};
     if (!mono_before(now, m->recount_at) && l2_routes(i->l2) != NULL) {
-        m->unresolved = routes_count_unresolved(l2_routes(i->l2), i->iface.ifindex);
+        m->unresolved = 0;
+        routes_each_unresolved(l2_routes(i->l2), i->iface.ifindex, count_unresolved,
+                               &(struct unresolved_count){i->l2, m});
         m->recount_at = mono_add(now, RECOUNT_NS);
     }
     rate = i->l2->arp_rate - (int64_t)m->unresolved;

@@ -153,23 +153,9 @@ void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family fa
     walk_neighbours(r, family, (struct neighbour_walk){ifindex, fn, arg, 0});
 }
 
-static void count_neighbour(void *arg, struct ip ip, uint32_t age)
+void routes_each_unresolved(struct routes *r, uint32_t ifindex, neighbour_fn fn, void *arg)
 {
-    unsigned *count = arg;
-
-    (void)ip;
-    (void)age;
-    (*count)++;
-}
-
-unsigned routes_count_unresolved(struct routes *r, uint32_t ifindex)
-{
-    unsigned count = 0;
-
-    walk_neighbours(
-        r, IP_V4,
-        (struct neighbour_walk){ifindex, count_neighbour, &count, NUD_INCOMPLETE | NUD_PROBE});
-    return count;
+    walk_neighbours(r, IP_V4, (struct neighbour_walk){ifindex, fn, arg, NUD_INCOMPLETE});
 }
 
 struct gateway_walk {

@@ -54,7 +54,7 @@ typedef void (*neighbour_fn)(void *arg, struct ip ip, uint32_t age);
 void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
                            neighbour_fn fn, void *arg);
 /* The IPs for which the kernel awaits an ARP reply. By default, it asks once a second. */
-unsigned routes_count_unresolved(struct routes *r, uint32_t ifindex);
+void routes_each_unresolved(struct routes *r, uint32_t ifindex, neighbour_fn fn, void *arg);
 
 /* The next hops of the default routes in all tables, in use or not, with repetitions. Reads only
  * the first 15,000 routes or so. */

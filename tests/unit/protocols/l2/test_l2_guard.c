@@ -459,13 +459,14 @@ static void counts_replies_and_frames_of_the_kernel(void **state)
 static void counts_unanswered_requests_of_the_kernel(void **state)
 {
     begin(state, STANDING_MAJORITY, 6);
-    fake_unresolved_set(4);
+    fake_unresolved_set(vip(0), 4);
     pass(2); /* a round of two frames */
     assert_true(may_probe(vip(1)));
     assert_false(may_probe(vip(2)));
-    fake_unresolved_set(0);
+    fake_unresolved_set(ip_v4(0xc6120901), 30); /* dead hosts do not count */
     pass(50);
     assert_true(may_probe(vip(2)));
+    fake_unresolved_set(vip(0), 0);
 }
 
 static void does_not_pace_ipv6(void **state)

@@ -34,7 +34,8 @@ static struct {
     uint32_t unrouted;
     struct ip gateway;
     uint32_t gateway_ifindex;
-    unsigned unresolved;
+    struct ip unresolved;
+    unsigned unresolved_count;
 } host;
 
 void fake_interfaces_reset(void)
@@ -223,15 +224,17 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
     return best > 0;
 }
 
-void fake_unresolved_set(unsigned count)
+void fake_unresolved_set(struct ip ip, unsigned count)
 {
-    host.unresolved = count;
+    host.unresolved = ip;
+    host.unresolved_count = count;
 }
 
-unsigned routes_count_unresolved(struct routes *r, uint32_t ifindex)
+void routes_each_unresolved(struct routes *r, uint32_t ifindex, neighbour_fn fn, void *arg)
 {
     (void)r, (void)ifindex;
-    return host.unresolved;
+    for (unsigned i = 0; i < host.unresolved_count; i++)
+        fn(arg, host.unresolved, 0);
 }
 
 void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
