@@ -4,12 +4,13 @@
 static const struct {
     int64_t room; /* it may leave if the last second has fewer frames than the rate plus this */
     int64_t patience_ns;
+    bool is_needed; /* clients wait for it, so it runs out of patience only once */
 } uses[ARP_USES] = {
-    [ARP_USE_PROBE] = {1, NS_PER_SEC},
-    [ARP_USE_REPEAT] = {0, NS_PER_SEC},
-    [ARP_USE_CONFLICT] = {2, NS_PER_SEC},
-    [ARP_USE_WITNESS] = {3, 300 * NS_PER_MS}, /* all requests of a round must leave within 5 s */
-    [ARP_USE_FAILOVER] = {3, 500 * NS_PER_MS},
+    [ARP_USE_PROBE] = {1, NS_PER_SEC, false},
+    [ARP_USE_REPEAT] = {0, NS_PER_SEC, false},
+    [ARP_USE_CONFLICT] = {2, NS_PER_SEC, true},
+    [ARP_USE_WITNESS] = {3, 300 * NS_PER_MS, true}, /* a round must leave within 5 s */
+    [ARP_USE_FAILOVER] = {3, 500 * NS_PER_MS, true},
 };
 
 void arp_budget_count(struct arp_budget *b, unsigned frames, struct mono now)
@@ -44,6 +45,6 @@ struct mono arp_budget_ask(struct arp_budget *b, enum arp_use use, int64_t rate,
         *until = mono_add(now, uses[use].patience_ns);
     if (mono_before(now, *until))
         return mono_earlier(at, *until);
-    *until = use == ARP_USE_FAILOVER || use == ARP_USE_WITNESS ? now : (struct mono){0};
+    *until = uses[use].is_needed ? now : (struct mono){0};
     return (struct mono){0};
 }

@@ -36,6 +36,6 @@ void arp_budget_count(struct arp_budget *b, unsigned frames, struct mono now);
 /*
  * Returns an unset time if the frames may leave now, and the caller then counts them. Otherwise it
  * returns when to ask again. However much clients ask, each use gets a turn after a second at most.
- * ARP_USE_FAILOVER and ARP_USE_WITNESS then do not wait again until the second has had room.
+ * Only probes and repeated rounds then wait again before the second has had room.
  */
 struct mono arp_budget_ask(struct arp_budget *b, enum arp_use use, int64_t rate, struct mono now);

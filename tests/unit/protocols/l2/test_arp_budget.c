@@ -67,8 +67,8 @@ static void clients_starve_nothing(void **state)
     (void)state;
     assert_int_equal(turns_beside_clients(ARP_USE_PROBE), 16);
     assert_int_equal(turns_beside_clients(ARP_USE_REPEAT), 16);
-    assert_int_equal(turns_beside_clients(ARP_USE_CONFLICT), 16);
-    assert_int_equal(turns_beside_clients(ARP_USE_WITNESS), 98); /* these wait only once */
+    assert_int_equal(turns_beside_clients(ARP_USE_CONFLICT), 94); /* these wait only once */
+    assert_int_equal(turns_beside_clients(ARP_USE_WITNESS), 98);
     assert_int_equal(turns_beside_clients(ARP_USE_FAILOVER), 97);
 }
 
