@@ -316,6 +316,8 @@ int prober_ask(struct prober *p, const struct probe_path *path, const struct pro
     run->fn = fn;
     run->arg = arg;
     run->fsm.from = path->source.ip;
+    run->fsm.saves_requests =
+        p->take_turn != NULL && q->via.family == IP_V4 && !q->is_conflict_probe;
     run->fsm.from_port =
         q->from_port != 0 ? q->from_port : (uint16_t)(PORT_FIRST + p->port++ % PORTS);
     /* The lower half is below 0xffff, so that the acknowledgement (+1) still has the mark. */

@@ -14,7 +14,8 @@
  *   any       another station answers       the same  remember it
  *
  * With is_conflict_probe, the request is repeated after 0.1 and 0.2 s, and the probe ends after 0.3
- * s. With has_station, it begins with the SYN.
+ * s. With has_station, it begins with the SYN. With saves_requests, there is no request after 0.25
+ * s.
  */
 #include "probe/probe_fsm.h"
 
@@ -86,6 +87,8 @@ static enum probe_act send_again(struct probe_fsm *f, enum probe_act act, struct
     f->sent = now;
     f->due = mono_add(now, f->question.is_conflict_probe ? CONFLICT_RETRY_NS : retry_ns[f->tries]);
     f->tries++;
+    if (act == PROBE_SEND_REQUEST && f->saves_requests && f->tries == 1)
+        f->due = mono_add(f->due, retry_ns[f->tries++]);
     if (act == PROBE_SEND_SYN && f->question.burst != 0) {
         f->due = mono_add(now, ONE_SYN_NS);
         f->tries = TRIES;

@@ -233,12 +233,35 @@ static void test_invariants(void **state)
     }
 }
 
+/* Three witnesses ask at once, and the owner replies to each request. */
+static void test_saves_requests(void **state)
+{
+    struct bench b = begin(0);
+    const struct probe_question q = b.f.question;
+
+    (void)state;
+    b.requests = 0;
+    b.f.saves_requests = true;
+    probe_fsm_start(&b.f, &q, b.now);
+    run_until(&b, 999 * MS);
+    assert_int_equal(b.requests, 1);
+    run_until(&b, 1999 * MS);
+    assert_int_equal(b.requests, 2);
+    assert_int_equal(b.f.result, PROBE_UNDECIDED);
+    run_until(&b, 2000 * MS);
+    assert_int_equal(b.f.result, PROBE_NO_STATION);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_results),      cmocka_unit_test(test_syn_for_a_pod_of_this_node),
-        cmocka_unit_test(test_silence),      cmocka_unit_test(test_two_owners),
-        cmocka_unit_test(test_without_port), cmocka_unit_test(test_foreign_answers),
+        cmocka_unit_test(test_saves_requests),
+        cmocka_unit_test(test_results),
+        cmocka_unit_test(test_syn_for_a_pod_of_this_node),
+        cmocka_unit_test(test_silence),
+        cmocka_unit_test(test_two_owners),
+        cmocka_unit_test(test_without_port),
+        cmocka_unit_test(test_foreign_answers),
         cmocka_unit_test(test_invariants),
     };
 
