@@ -25,7 +25,8 @@
 enum {
     TURNS_PER_INTERVAL = 30, /* a shorter interval also shortens the turns */
     SLOWEST_SUBNET = 3,      /* it gets at least each third turn of its node */
-    YIELDING = 4, /* regular probes are that much rarer while many new addresses take the turns */
+    YIELDING = 4,  /* regular probes are that much rarer while many new addresses take the turns */
+    CROWDED = 200, /* with more addresses on a node, routine probes take each second turn */
     SUBNETS_MAX = UINT8_MAX, /* of a node; further ones share the last group */
 };
 
@@ -270,26 +271,28 @@ static struct mono due_in(const struct schedule *s, const struct schedule_group 
 {
     const struct scheduled *a = g->queues[kind].first;
     const int64_t ns = turn_ns(s, g), own_ns = ns * (int64_t)g->total / (int64_t)g->own;
+    const int64_t turns = g->node->total > CROWDED && ns >= TURN_MAX_NS ? 2 : 1;
     const bool is_busy =
         g->queues[QUEUE_NEW].first != NULL && ns * (int64_t)g->total > s->interval_ns;
+    const bool has_queued = mono_is_set(g->last_new) && !mono_before(g->last_new, a->due);
     struct mono at = a->due;
 
     switch (kind) {
     case QUEUE_RETRY:
         break;
     case QUEUE_NEW:
-        if (!g->is_reordered)
-            at = mono_add(not_before(at, g->last_new, ns), a->wait * ns);
-        else if (mono_is_set(g->last_new) && mono_before(at, g->last_new))
-            at = mono_add(g->last_new, own_ns);
-        else /* the first of its batch */
-            at = mono_add(at, a->wait * ns % (2 * own_ns));
+        if (has_queued)
+            at = mono_add(g->last_new, turns * (g->is_reordered ? own_ns : (1 + a->wait) * ns));
+        else if (g->is_reordered)
+            at = mono_add(at, turns * (a->wait * ns % (2 * own_ns)));
+        else
+            at = mono_add(not_before(at, g->last_new, ns), turns * a->wait * ns);
         break;
     case QUEUE_FAILING:
         at = not_before(at, g->last_failing, own_ns + ns);
         break;
     case QUEUE_REGULAR:
-        at = not_before(at, g->last, is_busy ? YIELDING * own_ns : own_ns);
+        at = not_before(at, g->last, turns * (is_busy ? YIELDING * own_ns : own_ns));
         break;
     }
     return not_before(not_before(at, g->last, ns), s->last, SCHEDULE_GAP_NS);

@@ -9,7 +9,8 @@
  * nodes together probe about one of its addresses per second: with many addresses, the interval
  * becomes longer. For that, each node also counts the addresses that the others probe, and uses
  * only its own share of the turns. Each subnet of each node has its own queues, so that a node with
- * few addresses does not wait for one with many.
+ * few addresses does not wait for one with many. Above 200 addresses on a node, routine probes are
+ * half as frequent, which saves CPU time.
  */
 #pragma once
 

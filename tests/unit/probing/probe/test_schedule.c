@@ -218,16 +218,16 @@ static void test_probers_share_the_turns_of_a_node(void **state)
 
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-        const size_t addresses = rows[i][1];
+        const size_t addresses = rows[i][1], pass_s = addresses > 200 ? 2 * addresses : addresses;
 
         begin(&p, rows[i][0], addresses);
-        run(&p, (int)addresses);
+        run(&p, (int)pass_s);
         assert_in_range(p.most_per_second, 1, 3);
-        run(&p, 2 * (int)addresses + 60);
+        run(&p, 2 * (int)pass_s + 60);
         assert_in_range(p.most_per_second, 1, 5);
         assert_in_range(p.longest_silence_s, 0, 29);
         for (size_t k = 0; k < addresses; k++)
-            assert_in_range(p.addresses[k].longest_pause_ns / NS_PER_SEC, 30, 2 * addresses + 30);
+            assert_in_range(p.addresses[k].longest_pause_ns / NS_PER_SEC, 30, 2 * pass_s + 30);
         end(&p);
     }
 }
@@ -261,16 +261,30 @@ static void test_changed_probers_begin_soon_and_keep_their_share(void **state)
     for (size_t count = 2; count <= 10; count++) {
         size_t probed = 0;
 
-        begin_with_one_prober(&p, count, 300);
-        run(&p, 3 * (int)count);
+        begin_with_one_prober(&p, count, 200);
+        run(&p, 4 * (int)count);
         for (size_t k = 0; k < count; k++)
             assert_true(mono_is_set(p.all[k].last));
-        run(&p, 100 - 3 * (int)count);
-        for (size_t i = 0; i < 300; i++)
+        run(&p, 100 - 4 * (int)count);
+        for (size_t i = 0; i < 200; i++)
             probed += p.addresses[i].longest_pause_ns > 0;
         assert_in_range(probed, 90, 105);
         end(&p);
     }
+}
+
+/* docs/services.md gives this interval. The first pass and the later ones have the same rate. */
+static void test_a_crowded_node_gets_a_probe_every_two_seconds(void **state)
+{
+    static struct probers p;
+
+    (void)state;
+    begin(&p, 1, 500);
+    for (int pass = 1; pass <= 3; pass++)
+        assert_int_equal(probe_until(&p.all[0], after(1000 * pass)), 500);
+    for (size_t k = 0; k < 500; k++)
+        assert_int_equal(p.addresses[k].longest_pause_ns, 1000 * NS_PER_SEC);
+    end(&p);
 }
 
 /* During the first pass, and after it. */
@@ -374,6 +388,7 @@ int main(void)
         cmocka_unit_test(test_five_a_second),
         cmocka_unit_test(test_probers_share_the_turns_of_a_node),
         cmocka_unit_test(test_changed_probers_begin_soon_and_keep_their_share),
+        cmocka_unit_test(test_a_crowded_node_gets_a_probe_every_two_seconds),
         cmocka_unit_test(test_new_and_failing_addresses_go_first),
         cmocka_unit_test(test_few_addresses_do_not_wait_for_many),
         cmocka_unit_test(test_random),
