@@ -14,8 +14,7 @@
  *   any       another station answers       the same  remember it
  *
  * With is_conflict_probe, the request is repeated after 0.1 and 0.2 s, and the probe ends after 0.3
- * s. With has_station, it begins with the SYN. With saves_requests, there is no request after 0.25
- * s.
+ * s. With has_station, it begins with the SYN. saves_requests omits the second request.
  */
 #include "probe/probe_fsm.h"
 
