@@ -116,9 +116,15 @@ static void act(struct run *r, enum probe_act what)
         release_port(r);
 }
 
+/* Whether its requests count against --gratuitous-arp-rate. */
+static bool is_rate_limited(const struct prober *p, const struct probe_question *q)
+{
+    return p->take_turn != NULL && q->via.family == IP_V4;
+}
+
 static bool is_paced(const struct prober *p, const struct probe_question *q)
 {
-    return !q->is_conflict_probe || (p->take_turn != NULL && q->via.family == IP_V4);
+    return !q->is_conflict_probe || is_rate_limited(p, q);
 }
 
 /* Returns an unset time if the request may leave now, or else when to try again. */
@@ -132,7 +138,7 @@ static struct mono take_turn(struct prober *p, const struct run *r, struct mono 
 
     if (mono_is_set(p->next_request) && mono_before(now, p->next_request))
         at = p->next_request;
-    else if (p->take_turn != NULL && q->via.family == IP_V4)
+    else if (is_rate_limited(p, q))
         at = p->take_turn(p->turn_arg, r->at->ifindex, use, q->via);
     if (p->take_turn != NULL && use == ARP_USE_PROBE && mono_is_set(at))
         p->busy_until = mono_add(at, p->gap_ns);
@@ -316,8 +322,7 @@ int prober_ask(struct prober *p, const struct probe_path *path, const struct pro
     run->fn = fn;
     run->arg = arg;
     run->fsm.from = path->source.ip;
-    run->fsm.saves_requests =
-        p->take_turn != NULL && q->via.family == IP_V4 && !q->is_conflict_probe;
+    run->fsm.saves_requests = is_rate_limited(p, q) && !q->is_conflict_probe;
     run->fsm.from_port =
         q->from_port != 0 ? q->from_port : (uint16_t)(PORT_FIRST + p->port++ % PORTS);
     /* The lower half is below 0xffff, so that the acknowledgement (+1) still has the mark. */

@@ -57,7 +57,9 @@ struct probe_fsm {
     uint32_t sequence; /* of the SYN, with the mark */
     struct ip from;    /* its source */
     uint16_t from_port;
-    bool saves_requests; /* a switch limits the owner's replies, even those that it drops */
+    /* Sends two requests instead of three. The owner replies to each, and a switch counts these
+     * replies against its ARP limit even if it drops them. */
+    bool saves_requests;
     enum probe_step {
         PROBE_ASKING,   /* resolving the MAC address */
         PROBE_KNOCKING, /* sending SYNs to the port */

@@ -281,6 +281,8 @@ static struct mono due_in(const struct schedule *s, const struct schedule_group 
     case QUEUE_RETRY:
         break;
     case QUEUE_NEW:
+        /* The probers take turns in the order of the addresses. If that order is lost, each uses
+         * its average share, and `wait` only spreads their first probes. */
         if (has_queued)
             at = mono_add(g->last_new, turns * (g->is_reordered ? own_ns : (1 + a->wait) * ns));
         else if (g->is_reordered)

@@ -4,7 +4,7 @@
 static const struct {
     int64_t room; /* it may leave if the last second has fewer frames than the rate plus this */
     int64_t patience_ns;
-    bool is_needed; /* clients wait for it, so it runs out of patience only once */
+    bool is_needed; /* clients depend on it, so it waits only once while the second stays full */
 } uses[ARP_USES] = {
     [ARP_USE_PROBE] = {1, NS_PER_SEC, false},
     [ARP_USE_REPEAT] = {0, NS_PER_SEC, false},
