@@ -13,6 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     CLEANUP(wr_done) struct wr again = wr_growing();
     struct rd r = rd_from(bytes, len);
     const struct flow_group g = flow_group_read(&r);
+    CLEANUP(netlink_writer_done) struct netlink_writer request = {0};
     struct flow f;
 
     if (!r.bad) {
@@ -20,8 +21,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
         if (again.len != len - r.left || memcmp(again.start, bytes, again.len) != 0)
             abort();
     }
-    if (flow_decode(&f, rd_from(bytes, len)) &&
-        (f.path.ip.family == IP_NONE || f.path.endpoint.family == IP_NONE))
+    if (!flow_decode(&f, rd_from(bytes, len)))
+        return 0;
+    if (f.path.ip.family == IP_NONE || f.path.endpoint.family == IP_NONE)
         abort();
+    flow_write_request(&request, 0, rd_from(bytes, len), f.expires_s);
     return 0;
 }

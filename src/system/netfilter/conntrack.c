@@ -23,7 +23,47 @@ int conntrack_each(netlink_fn fn, void *arg)
     return netlink_exchange(nl, &w, fn, arg);
 }
 
-/* --- deleting --- */
+/* --- single entries --- */
+
+static int exchange(struct mnl_socket *nl, uint8_t type, const struct nlmsghdr *entry,
+                    uint32_t timeout_s, netlink_fn fn, void *arg)
+{
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+
+    flow_write_request(&w, type, netlink_payload(entry, 0), timeout_s);
+    return netlink_exchange(nl, &w, fn, arg);
+}
+
+struct second_look {
+    conntrack_test_fn test;
+    void *arg;
+    bool holds;
+};
+
+static void look_again(void *arg, const struct nlmsghdr *entry)
+{
+    struct second_look *l = arg;
+
+    l->holds = l->test(l->arg, entry);
+}
+
+/* Reads the entry that has the same addresses and ports now. Returns false if there is none. */
+static bool holds_now(struct mnl_socket *nl, const struct nlmsghdr *entry, conntrack_test_fn test,
+                      void *arg)
+{
+    struct second_look l = {test, arg, false};
+
+    return exchange(nl, IPCTNL_MSG_CT_GET, entry, 0, look_again, &l) == 0 && l.holds;
+}
+
+bool conntrack_delete_if(struct mnl_socket *nl, const struct nlmsghdr *entry,
+                         conntrack_test_fn test, void *arg)
+{
+    return test(arg, entry) && holds_now(nl, entry, test, arg) &&
+           exchange(nl, IPCTNL_MSG_CT_DELETE, entry, 0, NULL, NULL) == 0;
+}
+
+/* --- flows to endpoints that are no longer used --- */
 
 struct sweep {
     const struct flow_key *paths;
@@ -36,19 +76,7 @@ static int compare_keys(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct flow_key));
 }
 
-/* The entry itself is the request: it has the tuple, the zone, and an ID that protects a successor.
- */
-static void delete_entry(struct mnl_socket *nl, const struct nlmsghdr *entry)
-{
-    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
-    const struct rd payload = netlink_payload(entry, 0);
-
-    netlink_begin(&w, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE, 0, payload.pos,
-                  payload.left);
-    (void)netlink_exchange(nl, &w, NULL, NULL); /* it may have expired */
-}
-
-static void delete_if_stale(void *arg, const struct nlmsghdr *entry)
+static bool is_stale(void *arg, const struct nlmsghdr *entry)
 {
     const struct sweep *s = arg;
     struct flow_key k;
@@ -56,10 +84,16 @@ static void delete_if_stale(void *arg, const struct nlmsghdr *entry)
 
     if (!flow_decode(&f, netlink_payload(entry, 0)) ||
         (f.is_answered && f.path.protocol != IPPROTO_UDP))
-        return;
+        return false;
     k = flow_key_of(&f.path);
-    if (bsearch(&k, s->paths, s->count, sizeof(k), compare_keys) != NULL)
-        delete_entry(s->deleter, entry);
+    return bsearch(&k, s->paths, s->count, sizeof(k), compare_keys) != NULL;
+}
+
+static void delete_if_stale(void *arg, const struct nlmsghdr *entry)
+{
+    const struct sweep *s = arg;
+
+    (void)conntrack_delete_if(s->deleter, entry, is_stale, arg);
 }
 
 int conntrack_delete_stale(struct flow_key *paths, size_t count)
@@ -72,52 +106,86 @@ int conntrack_delete_stale(struct flow_key *paths, size_t count)
     return conntrack_each(delete_if_stale, &(struct sweep){paths, count, nl});
 }
 
+/* --- closed connections --- */
+
+enum { EXPIRE_S = 1 }; /* the shortest timeout, since 0 would delete the entry */
+
 struct closed_sweep {
     const struct ip *ips;
     size_t count;
-    uint32_t time_wait_s, close_s; /* each packet sets an entry's timeout to these */
-    struct mnl_socket *deleter;
+    uint32_t time_wait_s, close_s, established_s; /* each packet sets an entry's timeout to these */
+    struct mnl_socket *changer;
 };
 
 /* After a retransmitted FIN, conntrack takes a half-closed connection for a closed one. */
-static bool has_ended(const struct closed_sweep *s, const struct flow *f)
-{
-    return (f->is_time_wait || f->is_reset) && (uint64_t)f->expires_s + CONNTRACK_SILENT_S <=
-                                                   (f->is_reset ? s->close_s : s->time_wait_s);
-}
-
-/* A packet has arrived before the proxy had its rules. Later ones would bypass NAT and forwarding.
- */
-static bool is_stuck(const struct flow *f)
-{
-    return !f->is_answered && ip_eq(f->path.ip, f->path.endpoint);
-}
-
-static void delete_if_closed(void *arg, const struct nlmsghdr *entry)
+static bool has_ended(void *arg, const struct nlmsghdr *entry)
 {
     const struct closed_sweep *s = arg;
     struct flow f;
 
-    if (flow_decode(&f, netlink_payload(entry, 0)) && (has_ended(s, &f) || is_stuck(&f)) &&
-        bsearch(&f.path.ip, s->ips, s->count, sizeof(*s->ips), ip_cmp_ptr) != NULL)
-        delete_entry(s->deleter, entry);
+    return flow_decode(&f, netlink_payload(entry, 0)) && (f.is_time_wait || f.is_reset) &&
+           (uint64_t)f.expires_s + CONNTRACK_SILENT_S <= (f.is_reset ? s->close_s : s->time_wait_s);
+}
+
+/* A packet has arrived before the proxy had its rules. Later ones would bypass NAT and forwarding.
+ */
+static bool is_stuck(void *arg, const struct nlmsghdr *entry)
+{
+    struct flow f;
+
+    (void)arg;
+    return flow_decode(&f, netlink_payload(entry, 0)) && !f.is_answered &&
+           ip_eq(f.path.ip, f.path.endpoint);
+}
+
+static bool is_successor(void *arg, const struct nlmsghdr *entry)
+{
+    struct flow f;
+
+    (void)arg;
+    return flow_decode(&f, netlink_payload(entry, 0)) && !f.is_time_wait && !f.is_reset &&
+           f.expires_s <= EXPIRE_S;
+}
+
+/* A client's SYN can replace a closed entry between any two of our requests. A deletion would then
+ * hit the new connection, but a short timeout can be taken back. */
+static void expire(struct closed_sweep *s, const struct nlmsghdr *entry)
+{
+    if (holds_now(s->changer, entry, has_ended, s) &&
+        exchange(s->changer, IPCTNL_MSG_CT_NEW, entry, EXPIRE_S, NULL, NULL) == 0 &&
+        holds_now(s->changer, entry, is_successor, NULL))
+        (void)exchange(s->changer, IPCTNL_MSG_CT_NEW, entry, s->established_s, NULL, NULL);
+}
+
+static void sweep_entry(void *arg, const struct nlmsghdr *entry)
+{
+    struct closed_sweep *s = arg;
+    struct flow f;
+
+    if (!flow_decode(&f, netlink_payload(entry, 0)) ||
+        bsearch(&f.path.ip, s->ips, s->count, sizeof(*s->ips), ip_cmp_ptr) == NULL)
+        return;
+    if (has_ended(s, entry))
+        expire(s, entry);
+    else if (!f.is_answered)
+        (void)conntrack_delete_if(s->changer, entry, is_stuck, NULL);
 }
 
 int conntrack_delete_closed(struct ip *ips, size_t count)
 {
     CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
-    struct closed_sweep s = {.ips = ips, .count = count, .deleter = nl};
+    struct closed_sweep s = {.ips = ips, .count = count, .changer = nl};
 
     if (nl == NULL)
         return -errno;
-    s.time_wait_s =
-        sysctl_number("/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_time_wait", 120);
-    s.close_s = sysctl_number("/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_close", 10);
+    s.time_wait_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_time_wait", 120);
+    s.close_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_close", 10);
+    s.established_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_established", 86400);
     qsort(ips, count, sizeof(*ips), ip_cmp_ptr);
-    return conntrack_each(delete_if_closed, &s);
+    return conntrack_each(sweep_entry, &s);
 }
 
 bool conntrack_adopts_connections(void)
 {
-    return !sysctl_is_off("/proc/sys/net/netfilter/nf_conntrack_tcp_loose");
+    return !sysctl_is_off(CONNTRACK_SYSCTL "tcp_loose");
 }

@@ -7,6 +7,7 @@
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_conntrack_tcp.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
+#include <linux/netlink.h>
 
 struct flow_key flow_key_of(const struct flow_path *path)
 {
@@ -72,6 +73,24 @@ bool flow_decode(struct flow *ret, struct rd payload)
         return false;
     *ret = f;
     return true;
+}
+
+void flow_write_request(struct netlink_writer *w, uint8_t type, struct rd payload,
+                        uint32_t timeout_s)
+{
+    const struct rd head = rd_sub(&payload, sizeof(struct nfgenmsg));
+    const struct rd tuple = attribute_find(payload, CTA_TUPLE_ORIG);
+    const struct rd zone = attribute_find(payload, CTA_ZONE);
+    uint8_t bytes[sizeof(timeout_s)];
+    struct wr timeout = wr_to(bytes, sizeof(bytes));
+
+    netlink_begin(w, NFNL_SUBSYS_CTNETLINK << 8 | type, 0, head.pos, head.left);
+    netlink_put(w, CTA_TUPLE_ORIG | NLA_F_NESTED, tuple.pos, tuple.left);
+    if (zone.left > 0)
+        netlink_put(w, CTA_ZONE, zone.pos, zone.left);
+    wr_u32(&timeout, timeout_s);
+    if (timeout_s > 0)
+        netlink_put(w, CTA_TIMEOUT, bytes, sizeof(bytes));
 }
 
 void flow_group_write(struct wr *w, const struct flow_group *g)

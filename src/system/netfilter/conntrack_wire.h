@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decodes the conntrack entries that ctnetlink lists. Pure. */
+/* Decodes the conntrack entries that ctnetlink lists, and writes requests about them. Pure. */
 #pragma once
 
 #include "base/ip.h"
 #include "base/wire.h"
+#include "net/netlink_wire.h"
 
 /* Where a client sends to, and the endpoint that gets its packets. */
 struct flow_path {
@@ -36,6 +37,10 @@ bool tcp_state_is_open(uint8_t conntrack_state);
 
 /* `payload` follows the netlink header. Returns false if it is malformed or has no ports. */
 bool flow_decode(struct flow *ret, struct rd payload);
+/* Writes a request, such as IPCTNL_MSG_CT_GET, for the entry with the addresses, ports and zone of
+ * `payload`. A timeout other than 0 is part of the request. */
+void flow_write_request(struct netlink_writer *w, uint8_t type, struct rd payload,
+                        uint32_t timeout_s);
 
 /* Flows that differ only in their clients. */
 struct flow_group {

@@ -9,8 +9,6 @@
 
 #include <netinet/in.h>
 
-#define SYSCTL "/proc/sys/net/netfilter/nf_conntrack_"
-
 struct group_key {
     struct flow_key path;
     uint32_t client_link;
@@ -74,9 +72,9 @@ int flow_groups_list(const struct ip_list *ips, struct wr *reply)
     CLEANUP(err_done) struct err err = {0};
     struct grouping g = {
         .ips = ips,
-        .time_wait_s = sysctl_number(SYSCTL "tcp_timeout_time_wait", 120),
-        .udp_s = sysctl_number(SYSCTL "udp_timeout", 30),
-        .udp_stream_s = sysctl_number(SYSCTL "udp_timeout_stream", 120),
+        .time_wait_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_time_wait", 120),
+        .udp_s = sysctl_number(CONNTRACK_SYSCTL "udp_timeout", 30),
+        .udp_stream_s = sysctl_number(CONNTRACK_SYSCTL "udp_timeout_stream", 120),
         .arena = a,
     };
     int r = routes_new(&g.routes, NULL, NULL, NULL, &err);
