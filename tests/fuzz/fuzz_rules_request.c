@@ -60,6 +60,7 @@ static bool write_back(struct wr *w, enum rules_job job, struct rd r, struct are
     struct address_request addresses;
     struct handoff_request handoff;
     struct sweep_request sweep;
+    struct held_request held;
     struct dnat_request dnat;
     struct return_wish wish;
     bool tries_rules;
@@ -78,7 +79,9 @@ static bool write_back(struct wr *w, enum rules_job job, struct rd r, struct are
         host_request_write(w, tries_rules);
     if (job == RULES_SWEEP && sweep_request_read(&sweep, r, a))
         sweep_request_write(w, &sweep);
-    if ((job == RULES_COUNT || job == RULES_CLOSED) && ips_request_read(&ips, &count, r, a))
+    if (job == RULES_CLOSED && held_request_read(&held, r, a))
+        held_request_write(w, &held);
+    if (job == RULES_COUNT && ips_request_read(&ips, &count, r, a))
         ips_request_write(w, ips, count);
     if (job == RULES_HANDOFF && handoff_request_read(&handoff, r, a))
         handoff_request_write(w, &handoff);

@@ -5,6 +5,7 @@
 #include "base/timer.h"
 #include "cluster.h"
 #include "facts.h"
+#include "netfilter/closed_flows.h"
 #include "proxy.h"
 #include "relay/relay.h"
 
@@ -30,6 +31,7 @@ struct relay {
     struct relay_options options;
     struct timer look, finish;
     struct relay_shares shares;
+    struct closed_flows closed; /* it never sweeps */
     bool is_broken, lacks_rival, stands_aside;
 };
 
@@ -262,8 +264,15 @@ const struct relay_link *relay_link_at(const struct relay *r, size_t i)
 
 const struct ip_list *relay_addresses(const struct relay *r)
 {
+    static const struct ip_list none;
+
     (void)r;
-    return NULL;
+    return &none;
+}
+
+struct closed_flows *relay_closed_flows(struct relay *r)
+{
+    return &r->closed;
 }
 
 const char *relay_other_proxy(const struct relay *r)

@@ -12,6 +12,7 @@
 #include <string.h>
 
 enum { FORMER_MAX = 1024 };
+enum { LOST_MIN = 4 }; /* probes of a Pod that is gone */
 
 /* An endpoint that a Service has had on this node. */
 struct former_pod {
@@ -148,7 +149,7 @@ static bool is_gone(struct drain_flows *d, const struct flow_group *g)
     if (ip_list_has(&d->live_pods, p->endpoint) || (g->masqueraded == 0 && !is_former(d, p)))
         return false;
     gone_pods_probe(d->gone, p->endpoint, p->port);
-    return gone_pods_has(d->gone, p->endpoint);
+    return gone_pods_silence(d->gone, p->endpoint) > LOST_MIN;
 }
 
 static void on_counted(void *arg)
@@ -265,7 +266,7 @@ struct drain_flows *drain_flows_new(struct speaker *sp, void (*counted)(void *ar
     struct drain_flows *d = xcalloc(1, sizeof(*d));
 
     *d = (struct drain_flows){
-        .sp = sp, .counted = counted, .arg = arg, .gone = gone_pods_new(sp->base)};
+        .sp = sp, .counted = counted, .arg = arg, .gone = gone_pods_new(sp->base, NS_PER_SEC)};
     connection_count_init(&d->flows, sp->base);
     return d;
 }

@@ -8,22 +8,24 @@
 
 #include <stdlib.h>
 
-#define PAUSE_NS NS_PER_SEC /* longer than a probe waits for its answer */
+#define FORGET_NS (30 * NS_PER_SEC)
 
 enum {
-    LOST_MIN = 3,
-    PODS_MAX = 128, /* kernel_probes would abandon further probes, so more Pods count as alive */
+    UNUSED_PORT = 9, /* discard */
+    PODS_MAX = 128,  /* kernel_probes would abandon further probes, so more Pods count as alive */
 };
 
 struct probed_pod {
     char *ip; /* owned */
-    struct mono next_probe;
+    struct mono probed;
     unsigned unanswered; /* includes the probe that may be under way */
+    bool uses_port;      /* the last probe went to the application */
     bool is_wanted;
 };
 
 struct gone_pods {
     struct kernel_probes *probes;
+    int64_t pause_ns;
     struct map pods; /* IP as text -> struct probed_pod, owned */
 };
 
@@ -49,14 +51,17 @@ void gone_pods_probe(struct gone_pods *g, struct ip pod, uint16_t port)
         (void)map_put_str(&g->pods, p->ip, p); /* it is new */
     }
     p->is_wanted = true;
-    if (mono_before(mono_now(), p->next_probe))
+    if (mono_is_set(p->probed) &&
+        mono_sub(mono_now(), p->probed) < (p->unanswered > 0 ? g->pause_ns : NS_PER_SEC))
         return;
     /* The IP may have a new Pod since an earlier drain. */
-    if (mono_sub(mono_now(), p->next_probe) > 30 * PAUSE_NS)
+    if (mono_sub(mono_now(), p->probed) > FORGET_NS)
         p->unanswered = 0;
-    p->next_probe = mono_add(mono_now(), PAUSE_NS);
-    p->unanswered++;
-    kernel_probes_send(g->probes, p->ip, (struct endpoint){pod, port});
+    /* A firewall may hide the unused port, and a full accept queue silences the other one. */
+    if (p->unanswered++ > 0)
+        p->uses_port = !p->uses_port;
+    p->probed = mono_now();
+    kernel_probes_send(g->probes, p->ip, (struct endpoint){pod, p->uses_port ? port : UNUSED_PORT});
 }
 
 static void forget(struct gone_pods *g, struct probed_pod *p)
@@ -78,17 +83,18 @@ void gone_pods_sweep(struct gone_pods *g)
     }
 }
 
-bool gone_pods_has(const struct gone_pods *g, struct ip pod)
+unsigned gone_pods_silence(const struct gone_pods *g, struct ip pod)
 {
     const struct probed_pod *p = map_find_str(&g->pods, ip_format(pod).s);
 
-    return p != NULL && p->unanswered > LOST_MIN;
+    return p != NULL ? p->unanswered : 0;
 }
 
-struct gone_pods *gone_pods_new(struct event_base *base)
+struct gone_pods *gone_pods_new(struct event_base *base, int64_t pause_ns)
 {
     struct gone_pods *g = xcalloc(1, sizeof(*g));
 
+    g->pause_ns = pause_ns;
     g->probes = kernel_probes_new(base, on_answer, g);
     return g;
 }

@@ -12,12 +12,14 @@
 
 struct gone_pods;
 
-struct gone_pods *gone_pods_new(struct event_base *base);
+/* A Pod that does not answer can be probed again after `pause_ns`, and any other after a second. */
+struct gone_pods *gone_pods_new(struct event_base *base, int64_t pause_ns);
 struct gone_pods *gone_pods_free(struct gone_pods *g); /* accepts and returns NULL */
 
-/* Sends a SYN to the Pod, unless it has just had one. A reset counts as an answer. */
+/* Sends a SYN to the Pod, unless it has just had one. A reset counts as an answer. The SYNs go to
+ * `port` only if an unused port does not answer, so the application rarely sees them. */
 void gone_pods_probe(struct gone_pods *g, struct ip pod, uint16_t port);
 /* Forgets the Pods that were not passed to gone_pods_probe since the last call. */
 void gone_pods_sweep(struct gone_pods *g);
-/* Whether several probes in a row have had no answer. */
-bool gone_pods_has(const struct gone_pods *g, struct ip pod);
+/* The number of probes in a row that have had no answer. The last one may be under way. */
+unsigned gone_pods_silence(const struct gone_pods *g, struct ip pod);

@@ -13,6 +13,7 @@
 #include "netfilter/rules_process.h"
 #include "speaker/drain_flows.h"
 #include "speaker/drain_report.h"
+#include "speaker/orphan_flows.h"
 #include "speaker/speaker_int.h"
 #include "status/announce_metrics.h"
 #include "status/announce_status.h"
@@ -276,8 +277,10 @@ static int open_announcer(struct speaker *sp, struct err *err)
         return err_wrap(err, "failed to parse announcedInterfacesToExclude from configMap");
     r = announcer_new(&sp->announcer, &how, err);
     sp->services.announcer = sp->announcer;
-    if (r == 0 && announcer_relay(sp->announcer) != NULL)
+    if (r == 0 && announcer_relay(sp->announcer) != NULL) {
         sp->drain_flows = drain_flows_new(sp, on_prepared, sp);
+        sp->orphans = orphan_flows_new(sp);
+    }
     return r;
 }
 
@@ -360,6 +363,7 @@ static void speaker_close(struct speaker *sp)
     metrics_server_free(sp->metrics);
     control_close(sp->control);
     drain_flows_free(sp->drain_flows);
+    sp->orphans = orphan_flows_free(sp->orphans);
     if (sp->announcer != NULL)
         announcer_stop(sp->announcer); /* stop answering when the leave message is sent */
     discovery_free(sp->discovery);

@@ -14,6 +14,7 @@
 #include "model/service_parts.h"
 #include "net/loop.h"
 #include "speaker/drain_flows.h"
+#include "speaker/orphan_flows.h"
 #include "speaker/speaker_int.h"
 
 #include <malloc.h>
@@ -225,7 +226,9 @@ static void on_slice(struct speaker *sp, const struct kube_change *c)
         return;
     node_flows_set_endpoints(sp, service_table_slice_owner(&sp->services, m), true);
     drain_flows_remember(sp->drain_flows, service_table_slice_owner(&sp->services, m));
+    orphan_flows_before_slice(sp->orphans, service_table_slice_owner(&sp->services, m));
     after = service_table_change_slice(&sp->services, c, &before);
+    orphan_flows_after_slice(sp->orphans, before);
     if (c->after != NULL && after == NULL)
         log_error("endpointSlice missing the kubernetes.io/service-name label",
                   F_S("namespace", c->after->meta.namespace), F_S("name", c->after->meta.name));
@@ -274,6 +277,7 @@ static void service_evaluate(struct speaker *sp, struct speaker_service *s)
         break;
     }
     speaker_rules_put(sp, s, a);
+    orphan_flows_on_service(sp->orphans, s, a);
     if (s->is_edited || !sp->passed)
         node_flows_on_service(sp, s, a);
     speaker_responses_put(sp, s, &verdict);

@@ -241,6 +241,7 @@ struct speaker {
     struct announce_feed feed;
     struct control *control;         /* NULL: off */
     struct drain_flows *drain_flows; /* NULL: there is no connection forwarding */
+    struct orphan_flows *orphans;    /* likewise */
     struct mono started;
     struct discovery *discovery; /* NULL: off, or not yet */
     struct health *health;

@@ -553,6 +553,11 @@ const struct handoff_report *relay_handoff(const struct relay *r)
     return handoff_report(r->handoff);
 }
 
+struct closed_flows *relay_closed_flows(struct relay *r)
+{
+    return &r->closed;
+}
+
 struct relay *relay_new(const struct relay_options *options)
 {
     struct relay *r = xcalloc(1, sizeof(*r));

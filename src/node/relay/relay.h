@@ -11,6 +11,7 @@
 #include "relay/proxy_rules_fsm.h"
 #include "relay/relay_link.h"
 
+struct closed_flows;
 struct handoff_report;
 struct relay;
 
@@ -97,3 +98,4 @@ const struct relay_link *relay_link_at(const struct relay *r, size_t i); /* NULL
 const struct ip_list *relay_addresses(const struct relay *r); /* the forwarded IPs, sorted */
 const char *relay_other_proxy(const struct relay *r);         /* other_proxy_find */
 const struct handoff_report *relay_handoff(const struct relay *r);
+struct closed_flows *relay_closed_flows(struct relay *r);

@@ -115,6 +115,8 @@ struct closed_sweep {
     size_t count;
     uint32_t time_wait_s, close_s, established_s; /* each packet sets an entry's timeout to these */
     struct mnl_socket *changer;
+    netlink_fn other;
+    void *arg;
 };
 
 /* After a retransmitted FIN, conntrack takes a half-closed connection for a closed one. */
@@ -167,14 +169,14 @@ static void sweep_entry(void *arg, const struct nlmsghdr *entry)
         return;
     if (has_ended(s, entry))
         expire(s, entry);
-    else if (!f.is_answered)
-        (void)conntrack_delete_if(s->changer, entry, is_stuck, NULL);
+    else if (f.is_answered || !conntrack_delete_if(s->changer, entry, is_stuck, NULL))
+        s->other(s->arg, entry);
 }
 
-int conntrack_delete_closed(struct ip *ips, size_t count)
+int conntrack_delete_closed(struct ip *ips, size_t count, netlink_fn other, void *arg)
 {
     CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
-    struct closed_sweep s = {.ips = ips, .count = count, .changer = nl};
+    struct closed_sweep s = {.ips = ips, .count = count, .changer = nl, .other = other, .arg = arg};
 
     if (nl == NULL)
         return -errno;

@@ -29,6 +29,7 @@ struct rules_server {
     bool has_table;
 
     bool has_proxy;               /* RULES_COUNT: kube-proxy's rules were seen */
+    struct held_memory held;      /* RULES_CLOSED */
     int packet_fd;                /* RULES_RELAY */
     struct wr last_dnat;          /* RULES_DNAT: the request whose rules are in the kernel */
     struct return_routes *routes; /* RULES_RETURN; NULL before the first request */
@@ -186,12 +187,11 @@ static int sweep(struct rd request, struct arena *a)
     return sweep_request_read(&q, request, a) ? conntrack_delete_stale(q.paths, q.count) : -EINVAL;
 }
 
-static int delete_closed(struct rd request, struct arena *a)
+static int sweep_held(struct rules_server *s, struct rd request, struct wr *reply, struct arena *a)
 {
-    struct ip *ips;
-    size_t n;
+    struct held_request q;
 
-    return ips_request_read(&ips, &n, request, a) ? conntrack_delete_closed(ips, n) : -EINVAL;
+    return held_request_read(&q, request, a) ? held_sweep(&s->held, &q, reply) : -EINVAL;
 }
 
 /* Without kube-proxy, an empty conntrack table would prove nothing. */
@@ -237,7 +237,7 @@ int rules_server_do(struct rules_server *s, struct rd request, struct wr *reply)
     case RULES_COUNT:
         return count_flows(s, request, reply, a);
     case RULES_CLOSED:
-        return delete_closed(request, a);
+        return sweep_held(s, request, reply, a);
     case RULES_HANDOFF:
         return hand_off(s, request, reply, a);
     }
@@ -271,5 +271,6 @@ void rules_server_free(struct rules_server *s)
     return_routes_free(s->routes);
     fd_closep(&s->packet_fd);
     wr_done(&s->last_dnat);
+    free(s->held.flows);
     free(s);
 }

@@ -512,6 +512,31 @@ bool sweep_request_read(struct sweep_request *ret, struct rd r, struct arena *a)
     return rd_done(&r);
 }
 
+void held_request_write(struct wr *w, const struct held_request *q)
+{
+    write_ips(w, q->ips, q->ip_count);
+    wr_u8(w, (uint8_t)q->link_count);
+    for (size_t i = 0; i < q->link_count; i++)
+        wr_u32(w, q->links[i]);
+    wr_u32(w, (uint32_t)q->orphan_count);
+    for (size_t i = 0; i < q->orphan_count; i++)
+        held_path_write(w, &q->orphans[i]);
+}
+
+bool held_request_read(struct held_request *ret, struct rd r, struct arena *a)
+{
+    ret->ips = read_ips(&r, &ret->ip_count, a);
+    ret->link_count = rd_u8(&r);
+    require(&r, ret->link_count <= HELD_LINKS_MAX);
+    for (size_t i = 0; i < ret->link_count && !r.bad; i++)
+        ret->links[i] = rd_u32(&r);
+    ret->orphan_count = read_count(&r, HELD_PATH_MIN);
+    ret->orphans = arena_calloc(a, ret->orphan_count, sizeof(*ret->orphans));
+    for (size_t i = 0; i < ret->orphan_count; i++)
+        ret->orphans[i] = held_path_read(&r);
+    return rd_done(&r);
+}
+
 void ips_request_write(struct wr *w, const struct ip *ips, size_t count)
 {
     write_ips(w, ips, count);

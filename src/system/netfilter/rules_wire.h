@@ -13,6 +13,7 @@
 #include "netfilter/conntrack_wire.h"
 #include "netfilter/dnat_table.h"
 #include "netfilter/handoff_kernel.h"
+#include "netfilter/held_sweep.h"
 #include "netfilter/host_kernel.h"
 #include "netfilter/relay_round.h"
 #include "netfilter/return_routes.h"
@@ -26,7 +27,7 @@ enum rules_job {
     RULES_HOST,      /* host_kernel.h */
     RULES_SWEEP,     /* conntrack_delete_stale */
     RULES_COUNT,     /* flow_groups.h */
-    RULES_CLOSED,    /* conntrack_delete_closed */
+    RULES_CLOSED,    /* held_sweep.h */
     RULES_HANDOFF,   /* handoff_kernel.h */
 };
 enum { RULES_JOBS = RULES_HANDOFF + 1 };
@@ -84,7 +85,10 @@ struct sweep_request {
 void sweep_request_write(struct wr *w, const struct sweep_request *q);
 NODISCARD bool sweep_request_read(struct sweep_request *ret, struct rd r, struct arena *a);
 
-/* For RULES_COUNT and RULES_CLOSED. */
+void held_request_write(struct wr *w, const struct held_request *q);
+NODISCARD bool held_request_read(struct held_request *ret, struct rd r, struct arena *a);
+
+/* For RULES_COUNT. */
 void ips_request_write(struct wr *w, const struct ip *ips, size_t count);
 NODISCARD bool ips_request_read(struct ip **ret, size_t *ret_count, struct rd r, struct arena *a);
 

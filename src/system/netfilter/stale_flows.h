@@ -4,8 +4,7 @@
  * the first packet of a flow, and an entry does not expire while its client keeps sending.
  *
  * That concerns UDP flows, and connection attempts that have had no answer. An established
- * connection is left alone, because no other endpoint could continue it. The rules process
- * does the work.
+ * connection is left alone, because its endpoint may return. The rules process does the work.
  */
 #pragma once
 

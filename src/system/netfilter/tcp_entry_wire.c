@@ -68,6 +68,7 @@ bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload)
                  0;
     e.state = find_u8(tcp, CTA_PROTOINFO_TCP_STATE);
     e.is_open = tcp_state_is_open(e.state) && (find_u32(payload, CTA_STATUS) & IPS_ASSURED) != 0;
+    e.is_closed = e.state == TCP_CONNTRACK_TIME_WAIT || e.state == TCP_CONNTRACK_CLOSE;
     e.is_liberal = (find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL) &
                     find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_REPLY) & IP_CT_TCP_FLAG_BE_LIBERAL) != 0;
     *ret = e;

@@ -14,6 +14,7 @@ struct tcp_entry {
     uint8_t state;     /* enum tcp_conntrack */
     bool has_zone;
     bool is_open;    /* tcp_state_is_open, and assured */
+    bool is_closed;  /* in TIME_WAIT, or reset */
     bool is_liberal; /* its TCP windows are not checked */
 };
 

@@ -110,6 +110,13 @@ int __wrap_mnl_socket_get_fd(const struct mnl_socket *nl)
     return -1;
 }
 
+static void on_other(void *arg, const struct nlmsghdr *other)
+{
+    (void)arg;
+    (void)other;
+    fail();
+}
+
 static void begin(struct entry e, int after)
 {
     entry = e;
@@ -124,11 +131,11 @@ static void a_reused_port_survives_the_sweep_at_any_moment(void **state)
 
     (void)state;
     begin(closed, NEVER);
-    assert_int_equal(conntrack_delete_closed(&ip, 1), 0);
+    assert_int_equal(conntrack_delete_closed(&ip, 1, on_other, NULL), 0);
     assert_in_range(entry.timeout_s, 0, 1);
     for (int after = requests; after > 0; after--) {
         begin(closed, after);
-        assert_int_equal(conntrack_delete_closed(&ip, 1), 0);
+        assert_int_equal(conntrack_delete_closed(&ip, 1, on_other, NULL), 0);
         assert_int_equal(entry.state, TCP_CONNTRACK_ESTABLISHED);
         assert_true(entry.timeout_s > 60);
     }
