@@ -14,6 +14,7 @@ from lab.netns import InNamespace, until
 from lab.objects import node_at
 from lab.spread import Spread, busy, drop, entries, pass_again
 
+TCP_REPAIR = 19
 GOSSIP_NOTES = "udp dport 7946 udp length > 200"  # only the messages of a hand-off are that long here
 
 
@@ -194,6 +195,31 @@ def test_a_second_handoff_of_the_same_source_port(idle):
         site.drain("oak")
         until_handed_off(site)
     switch_off(site)
+    assert broken(connections) == 0
+
+
+def abandon(connection):
+    """The client forgets the connection without a packet, as a NAT gateway does. Returns its IP and port for the next one."""
+    client, _ = connection
+    at = client.getpeername()[0], client.getsockname()[1]
+    client.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)
+    client.close()
+    return at
+
+
+def test_an_abandoned_connection_does_not_replace_one_with_the_same_ports(idle):
+    site = idle
+    site.pod_nodes = ["elm"]
+    for name in NODES:
+        site.add_proxy(name)
+    site.start()
+    site.until_active()
+    ports = [abandon(c) for c in site.open_through("oak", 2)]
+    site.steer("elm")
+    connections = [site.connect(ip, port=port) for ip, port in ports]
+    site.drain("oak")
+    site.until_status("oak", lambda s: s.get("connections") == 0 or any("conntrack" in r["reason"]
+                                                                         for r in s.get("handOff", {}).get("remaining", ())))
     assert broken(connections) == 0
 
 

@@ -192,6 +192,12 @@ static bool has_own(struct mnl_socket *nl, const struct handoff_flow *f, struct 
     return find(nl, f->source, f->pod, ret) == 0 && leads(ret, f->source, f->pod) && ret->is_open;
 }
 
+/* Whether it is the entry that a hand-off of this connection has created. */
+static bool was_taken(const struct tcp_entry *e, const struct handoff_flow *f)
+{
+    return leads(e, f->client, f->pod) && ip_eq(e->new_from.ip, f->source.ip);
+}
+
 /* The port that the Pod sees comes from this entry, since this node may have changed it again. */
 static enum handoff_result find_own(struct mnl_socket *nl, const struct handoff_flow *f,
                                     struct tcp_entry *ret)
@@ -199,16 +205,18 @@ static enum handoff_result find_own(struct mnl_socket *nl, const struct handoff_
     struct tcp_entry other;
     const bool has_other = find(nl, f->client, f->service, &other) == 0;
 
-    if (has_own(nl, f, ret)) {
-        /* This node may still have an entry of an earlier connection with the same ports. */
-        if (has_other && flow_end_eq(other.from, f->client))
-            (void)change(nl, tcp_entry_write_delete, &other);
-        return HANDOFF_OK;
+    if (!has_own(nl, f, ret)) {
+        *ret = other;
+        return has_other && was_taken(&other, f) ? HANDOFF_KNOWN : HANDOFF_UNTRACKED;
     }
-    *ret = other;
-    return has_other && leads(&other, f->client, f->pod) && ip_eq(other.new_from.ip, f->source.ip)
-               ? HANDOFF_KNOWN
-               : HANDOFF_UNTRACKED;
+    if (!has_other || !flow_end_eq(other.from, f->client))
+        return HANDOFF_OK;
+    /* The client has used the same ports through this node. If that connection is open, the offered
+     * one is probably the one that the client has abandoned. */
+    if (other.is_open)
+        return HANDOFF_UNTRACKED;
+    (void)change(nl, tcp_entry_write_delete, &other);
+    return HANDOFF_OK;
 }
 
 static void take(struct mnl_socket *nl, const char *owner, const struct handoff_request *q)
@@ -222,28 +230,33 @@ static void take(struct mnl_socket *nl, const char *owner, const struct handoff_
     for (size_t i = 0; i < q->count; i++) {
         struct handoff_flow *f = &q->flows[i];
 
-        if (f->result == HANDOFF_OK &&
-            !(is_frozen && replace(nl, &entries[i], f->client, f->service)))
+        if (f->result != HANDOFF_OK)
+            continue;
+        if (!has_own(nl, f, &entries[i])) /* the freeze can take seconds */
+            f->result = HANDOFF_UNTRACKED;
+        else if (!is_frozen || !replace(nl, &entries[i], f->client, f->service))
             f->result = HANDOFF_KERNEL;
     }
+}
+
+static bool has_taken(struct mnl_socket *nl, const struct handoff_flow *f, struct tcp_entry *ret)
+{
+    return find(nl, f->client, f->service, ret) == 0 && was_taken(ret, f) && ret->is_open;
 }
 
 static void undo(struct mnl_socket *nl, const char *owner, const struct handoff_request *q)
 {
     CLEANUP(xfreep) struct tcp_entry *entries = xcalloc(q->count + 1, sizeof(*entries));
 
-    for (size_t i = 0; i < q->count; i++) {
-        struct handoff_flow *f = &q->flows[i];
-        const bool has_it = find(nl, f->client, f->service, &entries[i]) == 0 &&
-                            leads(&entries[i], f->client, f->pod);
-
-        f->result = has_it && entries[i].is_open ? HANDOFF_OK : HANDOFF_UNTRACKED;
-    }
+    for (size_t i = 0; i < q->count; i++)
+        q->flows[i].result =
+            has_taken(nl, &q->flows[i], &entries[i]) ? HANDOFF_OK : HANDOFF_UNTRACKED;
     (void)freeze(nl, owner, q, entries); /* the first freeze probably still holds */
     for (size_t i = 0; i < q->count; i++) {
         struct handoff_flow *f = &q->flows[i];
 
-        if (f->result == HANDOFF_OK && !replace(nl, &entries[i], f->source, f->pod))
+        if (f->result == HANDOFF_OK &&
+            !(has_taken(nl, f, &entries[i]) && replace(nl, &entries[i], f->source, f->pod)))
             f->result = HANDOFF_KERNEL;
     }
 }
@@ -295,16 +308,27 @@ static void forget_served(struct mnl_socket *nl, const char *owner, const struct
     }
 }
 
+/* If the client has reused its port, the entry is that of another connection. It counts as kept, so
+ * the Pod's node gives up its claim to these ports. */
+static bool release_one(struct mnl_socket *nl, const struct handoff_flow *f, bool deletes)
+{
+    struct tcp_entry e;
+    int r = find(nl, f->client, f->service, &e);
+
+    if (r < 0)
+        return r == -ENOENT;
+    if (!deletes || !leads(&e, f->client, f->pod) || !flow_end_eq(e.new_from, f->source))
+        return false;
+    r = change(nl, tcp_entry_write_delete, &e);
+    return r == 0 || r == -ENOENT;
+}
+
 static void release(struct mnl_socket *nl, const char *owner, const struct handoff_request *q)
 {
-    for (size_t i = 0; i < q->count; i++) {
-        struct handoff_flow *f = &q->flows[i];
-        struct tcp_entry e = {.from = f->client, .to = f->service};
+    for (struct handoff_flow *f = q->flows; f < q->flows + q->count; f++) {
         const bool deletes = q->step == HANDOFF_RELEASE && mono_before(mono_now(), q->deadline);
-        const int r =
-            deletes ? change(nl, tcp_entry_write_delete, &e) : find(nl, f->client, f->service, &e);
 
-        f->result = r == -ENOENT || (r == 0 && deletes) ? HANDOFF_OK : HANDOFF_NO_ANSWER;
+        f->result = release_one(nl, f, deletes) ? HANDOFF_OK : HANDOFF_NO_ANSWER;
     }
     forget_served(nl, owner, q);
 }
