@@ -232,10 +232,10 @@ def test_a_client_on_the_node_stays(site):
     assert broken([(client, server)]) == 0
 
 
-def test_connections_stay_if_the_pods_node_has_another_route(site):
+def test_connections_stay_if_the_pods_node_has_a_route_on_another_link(site):
     connections = site.open_through("oak", 4)
     for k, client in enumerate((lan.CLIENT4, lan.CLIENT6)):
-        site.net.run("fir", "ip", "route", "add", client, "via", site.pods["fir"][k] if k else "198.18.0.99")
+        site.net.run("fir", "ip", "route", "add", client, "via", site.pods["fir"][k])
     site.drain("oak")
     until_remaining(site, 4, "another route")
     assert entries(site, "elm") == 4 and broken(connections) == 0
