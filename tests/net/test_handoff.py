@@ -232,6 +232,29 @@ def test_a_client_on_the_node_stays(site):
     assert broken([(client, server)]) == 0
 
 
+@pytest.mark.parametrize("how", ["drain", "shutdown"])
+def test_the_nodes_may_use_different_gateways(site, how):
+    """The client is also both gateways. In the shutdown, one node reaches it through a second link."""
+    ends = {"elm": ("198.18.0.2", "2001:db8::2:2")}
+    lan.address(site.net, "client", "eth0", "198.18.0.2/15", "2001:db8::2:2/64")
+    if how == "shutdown":
+        ends["fir"] = "192.0.2.1", "2001:db8:3::1"
+        site.net.veth("client", "eth1", "fir", "eth1")
+        lan.address(site.net, "client", "eth1", "192.0.2.1/24", "2001:db8:3::1/64")
+        lan.address(site.net, "fir", "eth1", "192.0.2.2/24", "2001:db8:3::2/64")
+    connections = site.open_through("oak", 4)
+    for name, gateways in ends.items():
+        for client, gateway in zip((lan.CLIENT4, lan.CLIENT6), gateways, strict=True):
+            site.net.run(name, "ip", "route", "add", client, "via", gateway)
+    if how == "drain":
+        site.drain("oak")
+        until_handed_off(site)
+    else:
+        site.stop("oak")
+    switch_off(site)
+    assert broken(connections) == 0
+
+
 def test_connections_stay_if_the_pods_node_has_a_route_on_another_link(site):
     connections = site.open_through("oak", 4)
     for k, client in enumerate((lan.CLIENT4, lan.CLIENT6)):

@@ -135,27 +135,32 @@ static bool is_usable(const struct handoff_checks *c, const struct relay_peer *p
            (!c->is_leaving || (p->hears_leaving && p->member != RELAY_MEMBER_DEAD));
 }
 
-/* The route to the client must use a link on which the two nodes forward to each other. That of a
- * client on this node, or in one of its Pods, does not. */
-static enum handoff_result find_next_hop(struct handoff_checks *c, struct ip client,
-                                         const char *peer, struct ip *ret)
+/*
+ * The route to the client must use a link on which the two nodes forward to each other. That of a
+ * client on this node, or in one of its Pods, does not. The gateways may differ, since each kernel
+ * picks one of several by itself. In a shutdown, there is nothing to lose, so any gateway will do.
+ */
+static enum handoff_result check_route(struct handoff_checks *c, struct ip client, const char *peer,
+                                       bool is_shutdown, struct ip *ret_via)
 {
     CLEANUP(err_done) struct err err = {0};
+    enum handoff_result result = HANDOFF_NO_ROUTE;
     struct route_reply route;
 
     if (c->routes == NULL && routes_new(&c->routes, c->options->base, NULL, NULL, &err) < 0)
         return HANDOFF_KERNEL;
     if (!routes_ask(c->routes, &(struct route_question){.to = client}, &route) || route.local)
         return HANDOFF_NO_ROUTE;
-    *ret = route.on_link ? client : route.gateway;
-    for (size_t i = 0; i < c->links->count && ret->family == client.family; i++) {
+    *ret_via = route.gateway.family == client.family ? route.gateway : client;
+    for (size_t i = 0; i < c->links->count && result != HANDOFF_OK; i++) {
         struct relay_link *l = c->links->items[i];
         const struct relay_peer *p = relay_fsm_find(&l->fsm, peer);
 
-        if (l->ifindex == route.ifindex && l->family == client.family)
-            return l->has_table && is_usable(c, p) ? HANDOFF_OK : HANDOFF_NO_PEER;
+        if (l->family == client.family &&
+            (l->ifindex == route.ifindex || (is_shutdown && !route.on_link)))
+            result = l->has_table && is_usable(c, p) ? HANDOFF_OK : HANDOFF_NO_PEER;
     }
-    return HANDOFF_NO_ROUTE;
+    return result;
 }
 
 /* A speaker that has left gets no heartbeats, so all others may seem dead to it. */
@@ -187,28 +192,26 @@ enum handoff_result handoff_checks_give(struct handoff_checks *c, struct handoff
         return HANDOFF_ANNOUNCED;
     if (o->drain_of(o->arg, node) != RELAY_IN_SERVICE)
         return HANDOFF_BOTH_DRAINED;
-    return can_take(c, node) ? find_next_hop(c, f->client.ip, node, &f->via) : HANDOFF_NO_PEER;
+    return can_take(c, node) ? check_route(c, f->client.ip, node, c->is_leaving, &f->via)
+                             : HANDOFF_NO_PEER;
 }
 
 enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct handoff_flow *f,
                                         const char *from)
 {
     const struct relay_options *o = c->options;
-    enum handoff_result result;
-    struct ip via = {0};
+    const bool has_left = relay_member_has_left(o->membership, from);
     const char *node;
 
     refresh(c);
     if (c->obstacle != HANDOFF_OK)
         return c->obstacle;
-    if (o->drain_of(o->arg, from) == RELAY_IN_SERVICE &&
-        !relay_member_has_left(o->membership, from))
+    if (o->drain_of(o->arg, from) == RELAY_IN_SERVICE && !has_left)
         return HANDOFF_NOT_DRAINED;
     if (c->is_leaving || o->drain_of(o->arg, o->node) != RELAY_IN_SERVICE)
         return HANDOFF_BOTH_DRAINED;
     node = node_of(c, f->pod.ip); /* for an unlisted Pod, our conntrack entry is the evidence */
     if (!ip_list_has(c->addresses, f->service.ip) || (node != NULL && !str_eq(node, o->node)))
         return HANDOFF_NO_ENDPOINT;
-    result = find_next_hop(c, f->client.ip, from, &via);
-    return result == HANDOFF_OK && !ip_eq(via, f->via) ? HANDOFF_NO_ROUTE : result;
+    return check_route(c, f->client.ip, from, has_left, &(struct ip){0});
 }

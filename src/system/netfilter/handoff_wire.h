@@ -48,7 +48,7 @@ static inline bool flow_end_eq(struct flow_end a, struct flow_end b)
 struct handoff_flow {
     struct flow_end client, service, pod;
     struct flow_end source; /* the entry node has masqueraded the client as this */
-    struct ip via;          /* the entry node's next hop towards the client */
+    struct ip via;          /* its next hop towards the client; earlier releases compare it */
     uint32_t attempt;
     enum handoff_result result;
 };
