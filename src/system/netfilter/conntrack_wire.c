@@ -61,7 +61,9 @@ bool flow_decode(struct flow *ret, struct rd payload)
     f.is_masqueraded = (flags & IPS_SRC_NAT) != 0;
     f.is_answered = (flags & IPS_SEEN_REPLY) != 0;
     tcp_state = rd_u8(&state);
-    f.is_open = f.is_answered && tcp_state_is_open(tcp_state);
+    f.is_offloaded = (flags & IPS_OFFLOAD) != 0;
+    f.is_open = f.is_answered && (tcp_state_is_open(tcp_state) ||
+                                  (f.is_offloaded && f.path.protocol == PROTOCOL_TCP));
     f.is_time_wait = tcp_state == TCP_CONNTRACK_TIME_WAIT;
     f.is_reset = tcp_state == TCP_CONNTRACK_CLOSE;
     timeout = attribute_find(payload, CTA_TIMEOUT);

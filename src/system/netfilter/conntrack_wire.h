@@ -6,6 +6,8 @@
 #include "base/wire.h"
 #include "net/netlink_wire.h"
 
+enum { PROTOCOL_TCP = 6 };
+
 /* Where a client sends to, and the endpoint that gets its packets. */
 struct flow_path {
     struct ip ip;
@@ -26,6 +28,7 @@ struct flow {
     struct ip client;
     uint16_t endpoint_port;
     bool is_answered, is_masqueraded;
+    bool is_offloaded; /* to a flowtable; the kernel then lists neither a state nor a timeout */
     bool is_open;      /* a TCP connection that at most one side has closed */
     bool is_time_wait; /* one with two FINs, which may have come from the same side */
     bool is_reset;

@@ -31,7 +31,7 @@ static bool was_renewed(const struct flow *f, uint32_t timeout_s)
 static bool is_recent(const struct grouping *g, const struct flow *f)
 {
     if (f->path.protocol == IPPROTO_UDP)
-        return was_renewed(f, g->udp_s) || was_renewed(f, g->udp_stream_s);
+        return f->is_offloaded || was_renewed(f, g->udp_s) || was_renewed(f, g->udp_stream_s);
     return f->is_time_wait && was_renewed(f, g->time_wait_s);
 }
 

@@ -63,6 +63,8 @@ static bool replace(struct mnl_socket *nl, const struct tcp_entry *old, struct f
 
     e.from = from;
     e.to = to;
+    if (old->is_offloaded) /* its state is unknown */
+        return false;
     if (change(nl, tcp_entry_write_delete, old) < 0)
         return false;
     if (change(nl, tcp_entry_write_create, &e) == 0)
@@ -209,6 +211,8 @@ static enum handoff_result find_own(struct mnl_socket *nl, const struct handoff_
         *ret = other;
         return has_other && was_taken(&other, f) ? HANDOFF_KNOWN : HANDOFF_UNTRACKED;
     }
+    if (ret->is_offloaded)
+        return HANDOFF_MARKED;
     if (!has_other || !flow_end_eq(other.from, f->client))
         return HANDOFF_OK;
     /* The client has used the same ports through this node. If that connection is open, the offered
@@ -282,7 +286,7 @@ static void list_entry(void *arg, const struct nlmsghdr *message)
     f = (struct handoff_flow){e.from, e.to, e.new_to, e.new_from, .via = e.from.ip};
     if (ip_eq(e.from.ip, e.new_from.ip))
         f.result = HANDOFF_LOCAL_POD;
-    else if (e.mark != 0 || e.has_zone)
+    else if (e.mark != 0 || e.has_zone || e.is_offloaded)
         f.result = HANDOFF_MARKED;
     else if (!e.is_liberal && change(l->nl, tcp_entry_write_liberal, &e) < 0)
         f.result = HANDOFF_KERNEL;

@@ -11,8 +11,6 @@
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <linux/netlink.h>
 
-enum { PROTOCOL_TCP = 6 };
-
 /* --- reading --- */
 
 static bool read_end(struct flow_end *ret, struct rd tuple, bool is_source)
@@ -48,6 +46,7 @@ bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload)
 {
     struct rd original, reply, tcp;
     struct tcp_entry e = {0};
+    uint32_t status;
 
     rd_skip(&payload, sizeof(struct nfgenmsg));
     original = attribute_find(payload, CTA_TUPLE_ORIG);
@@ -58,6 +57,7 @@ bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload)
         !read_end(&e.new_to, reply, true) || !read_end(&e.new_from, reply, false) ||
         e.from.ip.family != e.new_from.ip.family)
         return false;
+    status = find_u32(payload, CTA_STATUS);
     e.mark = find_u32(payload, CTA_MARK);
     e.expires_s = find_u32(payload, CTA_TIMEOUT);
     e.scales[0] = find_u8(tcp, CTA_PROTOINFO_TCP_WSCALE_ORIGINAL);
@@ -67,7 +67,8 @@ bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload)
                      attribute_find(reply, CTA_TUPLE_ZONE).left >
                  0;
     e.state = find_u8(tcp, CTA_PROTOINFO_TCP_STATE);
-    e.is_open = tcp_state_is_open(e.state) && (find_u32(payload, CTA_STATUS) & IPS_ASSURED) != 0;
+    e.is_offloaded = (status & IPS_OFFLOAD) != 0;
+    e.is_open = e.is_offloaded || (tcp_state_is_open(e.state) && (status & IPS_ASSURED) != 0);
     e.is_closed = e.state == TCP_CONNTRACK_TIME_WAIT || e.state == TCP_CONNTRACK_CLOSE;
     e.is_liberal = (find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL) &
                     find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_REPLY) & IP_CT_TCP_FLAG_BE_LIBERAL) != 0;

@@ -13,9 +13,10 @@ struct tcp_entry {
     uint8_t scales[2]; /* of the TCP windows, in both directions */
     uint8_t state;     /* enum tcp_conntrack */
     bool has_zone;
-    bool is_open;    /* tcp_state_is_open, and assured */
-    bool is_closed;  /* in TIME_WAIT, or reset */
-    bool is_liberal; /* its TCP windows are not checked */
+    bool is_offloaded; /* as in struct flow */
+    bool is_open;      /* tcp_state_is_open and assured, or offloaded */
+    bool is_closed;    /* in TIME_WAIT, or reset */
+    bool is_liberal;   /* its TCP windows are not checked */
 };
 
 /* `payload` follows the netlink header. Returns false if it is malformed or not TCP. */

@@ -3,6 +3,7 @@
 #include "netfilter/conntrack.h"
 
 #include "net/attribute_wire.h"
+#include "netfilter/tcp_entry_wire.h"
 
 #include <netinet/in.h> /* before the kernel's headers */
 
@@ -156,11 +157,26 @@ static void an_attempt_that_was_answered_since_the_listing_stays(void **state)
     assert_int_equal(entry.timeout_s, established.timeout_s);
 }
 
+static void an_offloaded_connection_is_open(void **state)
+{
+    struct tcp_entry e;
+    struct flow f;
+
+    (void)state;
+    entry = (struct entry){.status = IPS_SEEN_REPLY | IPS_OFFLOAD};
+    put_entry();
+    assert_true(flow_decode(&f, netlink_payload((const void *)reply.out.start, 0)));
+    assert_true(tcp_entry_decode(&e, netlink_payload((const void *)reply.out.start, 0)));
+    assert_true(f.is_open && e.is_open && e.is_offloaded);
+    netlink_writer_done(&reply);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_reused_port_survives_the_sweep_at_any_moment),
         cmocka_unit_test(an_attempt_that_was_answered_since_the_listing_stays),
+        cmocka_unit_test(an_offloaded_connection_is_open),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
