@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Connection forwarding with bonds, VLANs and the fq qdisc. tests/plugins/test_guest.py runs this file."""
+import socket
 import subprocess
 
 from lab import lan
 from lab.forwarding import Site, broken
+from lab.netns import until
 
+SO_TIMESTAMP = 29
 NODES = "oak", "elm"
 
 
@@ -34,9 +37,10 @@ def test_connections_survive_on_a_vlan_of_a_bond(net):
 
 
 def test_connections_survive_with_the_fq_qdisc(net):
-    """It would drop forwarded packets if a speaker asked the kernel for receive timestamps."""
+    """Any program can make the kernel stamp received packets. fq would take the stamp of a copy for its departure time."""
     subprocess.run(["modprobe", "sch_fq"], check=True)
-    with Site(net, NODES) as site:
+    with Site(net, NODES) as site, socket.socket(type=socket.SOCK_DGRAM) as stamps:
+        stamps.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMP, 1)
         for name in NODES:
             net.run(name, "tc", "qdisc", "replace", "dev", "eth0", "root", "fq")
         site.start()
@@ -44,3 +48,8 @@ def test_connections_survive_with_the_fq_qdisc(net):
         connections = site.open_through("oak")
         site.steer("elm")
         assert broken(connections, 10000) == 0
+        net.run("elm", "sh", "-ec", 'saved=$(nft list ruleset); nft flush ruleset; echo "$saved" | nft -f -')
+        assert broken(connections, 10000) == 0
+        stamps.close()
+        net.run("elm", "tc", "qdisc", "del", "dev", "eth0", "root")
+        until(lambda: broken(connections) == 0 and "netdev" not in net.run("elm", "nft", "list", "tables"), 60, "the table's removal", step=1)

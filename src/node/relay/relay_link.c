@@ -192,9 +192,14 @@ void relay_link_end_round(struct relay_link *l, struct mono now, int result, str
 {
     const struct relay_round *round = &l->round;
     const struct relay_memory *m = &round->memory;
+    const bool dropped_copies = m->drops_copies;
 
     l->is_running = false;
     relay_reply_read(&l->round, reply);
+    if (m->drops_copies && !dropped_copies)
+        log_warn("the fq qdisc may drop forwarded packets; use fq_codel, or Linux 5.16 or later "
+                 "with the module nft_fwd_netdev",
+                 F_S("op", "forwarding"), F_S("interface", l->name));
     if (result < 0 && l->error == 0)
         log_warn("cannot write the rules for connection forwarding", F_S("op", "forwarding"),
                  F_S("interface", l->name), F_S("error", strerror(-result)));

@@ -76,17 +76,30 @@ void nft_add_chain(struct nft_batch *b, const char *name)
     b->chain = name;
 }
 
+static void put_hook(struct nft_batch *b, const char *type, uint32_t hook, int32_t priority,
+                     const char *device)
+{
+    const size_t nest = netlink_open(&b->w, NFTA_CHAIN_HOOK);
+
+    nft_put_u32(b, NFTA_HOOK_HOOKNUM, hook);
+    nft_put_u32(b, NFTA_HOOK_PRIORITY, (uint32_t)priority);
+    if (device != NULL)
+        nft_put_text(b, NFTA_HOOK_DEV, device);
+    netlink_close(&b->w, nest);
+    nft_put_text(b, NFTA_CHAIN_TYPE, type);
+}
+
 void nft_add_base_chain(struct nft_batch *b, const char *name, const char *type, uint32_t hook,
                         int32_t priority)
 {
-    size_t nest;
-
     nft_add_chain(b, name);
-    nest = netlink_open(&b->w, NFTA_CHAIN_HOOK);
-    nft_put_u32(b, NFTA_HOOK_HOOKNUM, hook);
-    nft_put_u32(b, NFTA_HOOK_PRIORITY, (uint32_t)priority);
-    netlink_close(&b->w, nest);
-    nft_put_text(b, NFTA_CHAIN_TYPE, type);
+    put_hook(b, type, hook, priority, NULL);
+}
+
+void nft_add_device_chain(struct nft_batch *b, const char *name, uint32_t hook, const char *device)
+{
+    nft_add_chain(b, name);
+    put_hook(b, "filter", hook, 0, device);
 }
 
 /* --- sets --- */

@@ -31,10 +31,11 @@ void nft_put_u64(struct nft_batch *b, uint16_t type, uint64_t v);
 void nft_put_text(struct nft_batch *b, uint16_t type, const char *text);
 void nft_put_value(struct nft_batch *b, uint16_t type, const void *bytes, size_t len);
 
-/* Both also select the chain for the following rules. */
+/* These also select the chain for the following rules. */
 void nft_add_chain(struct nft_batch *b, const char *name);
 void nft_add_base_chain(struct nft_batch *b, const char *name, const char *type, uint32_t hook,
                         int32_t priority);
+void nft_add_device_chain(struct nft_batch *b, const char *name, uint32_t hook, const char *device);
 
 /*
  * Keys and values have one letter for each field: 'a' is an IP address, 'e' an Ethernet address,

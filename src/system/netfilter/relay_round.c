@@ -10,6 +10,7 @@
 #include "netfilter/relay_balancing.h"
 #include "netfilter/relay_rule.h"
 #include "netfilter/relay_steering.h"
+#include "netfilter/restamp_table.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -390,6 +391,8 @@ static void nudge_clients(struct mnl_socket *nl, const struct relay_round *round
 
 int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet_fd)
 {
+    struct relay_memory *m = &round->memory;
+    const uint64_t arrivals = m->traffic.arrivals;
     int r = 0;
 
     /* The proxy's rules are missing for a while after a firewall has reloaded. */
@@ -409,6 +412,9 @@ int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet
     read_table(nl, round);
     if (!round->has_table)
         return 0;
+    /* The qdisc can change at any time. A rejected transaction is too slow for every round. */
+    if (round->writes || (m->traffic.arrivals != arrivals && !m->drops_copies))
+        m->drops_copies = restamp_table_update(nl, round->table.name, round->table.interface) < 0;
     for (size_t i = 0; i < round->table.peers.count; i++) {
         if ((round->work[i] & RELAY_TEST) != 0)
             send_test(packet_fd, round, &round->table.peers.hosts[i],

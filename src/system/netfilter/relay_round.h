@@ -11,6 +11,7 @@ struct relay_memory {
     bool has_proxy;       /* kube-proxy's rules were seen */
     bool has_synced;      /* node_proxy_has_synced */
     bool has_ipvs;        /* the last ones were those of its IPVS mode */
+    bool drops_copies;    /* the kernel has rejected restamp_table.h */
     uint64_t handle;      /* of the table; it changes when a saved ruleset replaces the table */
     uint64_t inputs_hash; /* relay_table_hash of the last write */
     uint64_t rules_hash;  /* of those rules, as the kernel lists them */

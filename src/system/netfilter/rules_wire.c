@@ -130,6 +130,7 @@ static void write_memory(struct wr *w, const struct relay_memory *m)
     wr_u8(w, m->has_proxy);
     wr_u8(w, m->has_synced);
     wr_u8(w, m->has_ipvs);
+    wr_u8(w, m->drops_copies);
     wr_u64(w, m->handle);
     wr_u64(w, m->inputs_hash);
     wr_u64(w, m->rules_hash);
@@ -147,6 +148,7 @@ static void read_memory(struct relay_memory *ret, struct rd *r)
     ret->has_proxy = read_bool(r);
     ret->has_synced = read_bool(r);
     ret->has_ipvs = read_bool(r);
+    ret->drops_copies = read_bool(r);
     ret->handle = rd_u64(r);
     ret->inputs_hash = rd_u64(r);
     ret->rules_hash = rd_u64(r);
