@@ -210,6 +210,17 @@ def test_a_connection_that_its_node_has_lost_is_reset(rules):
     assert broken(connections) == len(connections)
 
 
+def test_an_entry_without_a_reply_claims_nothing(rules):
+    """A stray packet of each connection reaches the other node, whose proxy sends it to a Pod that is gone."""
+    for entry, other in ("oak", "fir"), ("fir", "oak"):
+        connections = rules.open_through(entry, 1)[:1]
+        rules.net.run(other, "nft", "table netdev gone { chain c { type filter hook ingress device veth0 priority 0; drop; }; }")
+        rules.send(other, TCP, [segment(connections[0][0].getsockname()[1])], ttl=5)
+        rules.steer("elm")
+        assert broken(connections) == 0
+        rules.net.run(other, "nft", "delete table netdev gone")
+
+
 def test_an_invalid_packet_does_not_end_a_forwarded_connection(rules):
     connections = rules.open_through("oak", 1)
     rules.steer("elm")

@@ -200,6 +200,13 @@ static void put_unserved(struct nft_batch *b, const struct relay_table *t)
     nft_go(b, NFT_GOTO, "bounce");
 }
 
+/* An entry without a reply proves nothing. Conntrack creates one for any stray ACK, also while the
+ * proxy still sends it to a Pod that is gone. */
+static void if_ours(struct nft_batch *b)
+{
+    nft_if_ct_any(b, NFT_CT_STATUS, IPS_SEEN_REPLY);
+}
+
 static void put_classify(struct nft_batch *b, const struct relay_table *t)
 {
     relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
@@ -215,20 +222,20 @@ static void put_classify(struct nft_batch *b, const struct relay_table *t)
 
     /* Steered connections are no news, and would fill the sets of "deliver". */
     if (relay_has_steering(t)) {
-        nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
+        if_ours(b);
         relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_DIRECT);
         relay_if_shared(b, t);
         relay_finish(b);
     }
 
     if (relay_has_balancing(t)) {
-        nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
+        if_ours(b);
         relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_DIRECT);
         relay_if_balanced(b, t);
         nft_go(b, NFT_GOTO, RELAY_BALANCE_KNOWN_CHAIN);
     }
 
-    nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
+    if_ours(b);
     nft_go(b, NFT_GOTO, "deliver");
 
     relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_FOUND);
