@@ -15,6 +15,7 @@ from lab.netns import ENV, InNamespace, mac_bytes, until
 
 VIPS = ("198.18.64.1", "2001:db8::64:1")
 SYN, RST, ACK = 2, 4, 16
+TCP_REPAIR = 19
 
 
 class Wires:
@@ -177,6 +178,15 @@ def broken(connections, size=1, meanwhile=None):
         except ConnectionResetError:
             resets += 1
     return resets
+
+
+def abandon(connection):
+    """The client forgets the connection without a packet, as a NAT gateway does. Returns its IP and port for the next one."""
+    client, _ = connection
+    at = client.getpeername()[0], client.getsockname()[1]
+    client.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)
+    client.close()
+    return at
 
 
 def with_checksum(data, at, pseudo=b""):

@@ -11,7 +11,7 @@ import pytest
 
 from lab import lan, netns
 from lab.folder import NODES, PATIENCE, ask, binary, node, steellb, without_expressions
-from lab.forwarding import RST, SYN, VIPS, Counter, Site, broken, ip_packet, segment, verified, with_checksum
+from lab.forwarding import RST, SYN, VIPS, Counter, Site, abandon, broken, ip_packet, segment, verified, with_checksum
 from lab.netns import until
 from lab.saved_rules import tables_after_boot
 
@@ -239,6 +239,16 @@ def test_the_first_packet_after_a_move_may_be_outside_the_window(rules):
     rules.send("elm", TCP, [segment(client.getsockname()[1]) for client, _ in connections])
     rules.steer("elm")
     assert (broken(connections), denials()) == (0, 0)
+
+
+def test_an_abandoned_connection_does_not_hide_one_with_the_same_ports(rules):
+    for old, new in ("oak", "fir"), ("fir", "oak"):
+        ports = [abandon(c) for c in rules.open_through(old, 2)]
+        time.sleep(0.1)  # the sequence numbers follow the clock, and must leave the old window
+        rules.steer(new)
+        connections = [rules.connect(ip, port=port) for ip, port in ports]
+        rules.steer("elm")
+        assert broken(connections) == 0
 
 
 def test_no_ttl_causes_more_than_one_search(rules):

@@ -9,12 +9,11 @@ import pytest
 
 from lab import lan, netns
 from lab.folder import NODES, PATIENCE, binary, node, pool
-from lab.forwarding import VIPS, broken, readable
+from lab.forwarding import VIPS, abandon, broken, readable
 from lab.netns import InNamespace, until
 from lab.objects import node_at
 from lab.spread import Spread, busy, drop, entries, pass_again
 
-TCP_REPAIR = 19
 GOSSIP_NOTES = "udp dport 7946 udp length > 200"  # only the messages of a hand-off are that long here
 
 
@@ -196,15 +195,6 @@ def test_a_second_handoff_of_the_same_source_port(idle):
         until_handed_off(site)
     switch_off(site)
     assert broken(connections) == 0
-
-
-def abandon(connection):
-    """The client forgets the connection without a packet, as a NAT gateway does. Returns its IP and port for the next one."""
-    client, _ = connection
-    at = client.getpeername()[0], client.getsockname()[1]
-    client.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)
-    client.close()
-    return at
 
 
 def test_an_abandoned_connection_does_not_replace_one_with_the_same_ports(idle):

@@ -30,6 +30,8 @@ enum {
     FLOW_IDLE_MS = 900000,
     SMALL_SET_MAX = 65540,
     LIKELY_MS = 10000,
+    DOUBT_MS = 2000,
+    DOUBT_KEPT_MS = 60000,
     NEWS_MS = 3000,                         /* the speaker reads these sets at least every 2 s */
     TEST_LEASE_MS = RELAY_LEASE_MS - 10000, /* peers must stop asking before the rules expire */
     ASKS_PER_SECOND = 20000,
@@ -258,9 +260,7 @@ static void put_classify(struct nft_batch *b, const struct relay_table *t)
     if (t->adopts_connections) {
         nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
         relay_if_flags(b, TCP_FIN | TCP_RST | TCP_ACK, TCP_ACK);
-        relay_note_moved(b,
-                         t); /* the entry may be that of a closed connection with the same ports */
-        nft_verdict(b, NF_DROP);
+        nft_go(b, NFT_JUMP, "doubt");
     }
 
     relay_bounce(b, RELAY_TTL_ASK, RELAY_TTL_MISS);
@@ -453,6 +453,30 @@ static void put_deliver(struct nft_batch *b, const struct relay_table *t)
     relay_finish(b);
 }
 
+/* The entry may also be that of a closed or abandoned connection with the same ports. So if the
+ * packets are still invalid after a while, this chain returns, and the search goes on. */
+static void put_doubt(struct nft_batch *b, const struct relay_table *t)
+{
+    relay_note_moved(b, t);
+    nft_end(b);
+
+    relay_load_flow(b, t);
+    nft_if_not_in(b, "doubted");
+    relay_load_flow(b, t);
+    nft_change_set(b, NFT_DYNSET_OP_ADD, "just_doubted");
+    relay_load_flow(b, t);
+    nft_change_set(b, NFT_DYNSET_OP_ADD, "doubted");
+    nft_end(b);
+
+    relay_load_flow(b, t);
+    nft_if_in(b, "doubted");
+    relay_load_flow(b, t);
+    nft_if_not_in(b, "just_doubted");
+    nft_verdict(b, NFT_RETURN);
+
+    nft_verdict(b, NF_DROP);
+}
+
 static void put_bounce(struct nft_batch *b, const struct relay_table *t)
 {
     (void)t;
@@ -517,6 +541,8 @@ static void put_sets(struct nft_batch *b, const struct relay_table *t)
         {RELAY_USED_SET, "m", NULL, DYNAMIC, NEWS_MS, SMALL_SET_MAX},
         {RELAY_MOVED_SET, "a", NULL, DYNAMIC, NEWS_MS, SMALL_SET_MAX},
         {RELAY_SERVED_SET, "aapp", NULL, DYNAMIC, FLOW_IDLE_MS, FLOWS_MAX},
+        {"doubted", "aapp", NULL, DYNAMIC, DOUBT_KEPT_MS, SMALL_SET_MAX},
+        {"just_doubted", "aapp", NULL, DYNAMIC, DOUBT_MS, SMALL_SET_MAX},
         {RELAY_ECHO_SET, "ea", NULL, DYNAMIC, RELAY_LEASE_MS, FLOWS_MAX},
     };
 
@@ -554,7 +580,7 @@ static const struct relay_chain chains[] = {
     {"learn", put_learn},         {"nobody", put_nobody},       {"ask_next", put_ask_next},
     {"excess", put_excess},       {"ask_first", put_ask_first}, {"guess", put_guess},
     {"forget", put_forget},       {"stray", put_stray},         {"test", put_test},
-    {"classify", put_classify},
+    {"doubt", put_doubt},         {"classify", put_classify},
 };
 
 static void fill(struct nft_batch *b, const void *arg)
