@@ -251,10 +251,21 @@ static bool may_identify(struct ip a)
            ip_to_v4(a) >> 24 != 0 && ip_to_v4(a) >> 29 != 7;
 }
 
+/* RFC 4271 6.2 requires the address of a unicast host, and some routers still check that. Any other
+ * hash moves into 10/8. */
+static uint32_t hashed_id(const char *node)
+{
+    const uint32_t id = __builtin_bswap32(crc32_of(node)); /* the lowest byte comes first */
+
+    if (may_identify(ip_v4(id)) || is_v4_link_local(ip_v4(id)))
+        return id;
+    return UINT32_C(10) << 24 | (id & 0xffffff);
+}
+
 uint32_t bgp_router_id(uint32_t loopback_ifindex, const struct bgp_local_address *addresses,
                        size_t count, struct ip node_v4, const char *node)
 {
-    uint32_t highest = 0, crc;
+    uint32_t highest = 0;
 
     /* Unusable addresses count, too: the ID must not change with the state of an interface. */
     for (size_t i = 0; i < count; i++) {
@@ -271,6 +282,5 @@ uint32_t bgp_router_id(uint32_t loopback_ifindex, const struct bgp_local_address
         return highest;
     if (node_v4.family == IP_V4 && ip_to_v4(node_v4) != 0)
         return ip_to_v4(node_v4);
-    crc = __builtin_bswap32(crc32_of(node)); /* its lowest byte is the first of the identifier */
-    return crc != 0 ? crc : 1;
+    return hashed_id(node);
 }

@@ -32,7 +32,8 @@ void bgp_next_hop_choose(struct bgp_next_hop ret[BGP_FAMILIES], const char *ret_
  * - node_v4, if the loopback interface has it;
  * - the highest IPv4 address of the loopback interface, outside 127/8 and 169.254/16;
  * - node_v4;
- * - the CRC-32 of the node's name, little-endian, as in MetalLB's native mode. Never 0.
+ * - the CRC-32 of the node's name, little-endian, as in MetalLB's native mode. If that is not
+ *   the address of a unicast host, its first byte becomes 10.
  */
 uint32_t bgp_router_id(uint32_t loopback_ifindex, const struct bgp_local_address *addresses,
                        size_t count, struct ip node_v4, const char *node);

@@ -297,7 +297,13 @@ static const struct {
     {"of the Node, unspecified", V6_ONLY, "0.0.0.0", "123456789", "38.57.244.203"},
     {"the check value of CRC-32, 0xcbf43926", V6_ONLY, NULL, "123456789", "38.57.244.203"},
     {"a name", V6_ONLY, "2001:db8::1", "a", "67.190.183.232"}, /* 0xe8b7be43 */
-    {"no name: CRC-32 is 0", V6_ONLY, NULL, "", "0.0.0.1"},
+    {"no name: CRC-32 is 0", V6_ONLY, NULL, "", "10.0.0.0"},
+    {"a hash in 0/8", V6_ONLY, NULL, "node125", "10.156.103.65"},
+    {"a hash in 127/8", V6_ONLY, NULL, "node62", "10.134.205.35"},
+    {"a hash in multicast", V6_ONLY, NULL, "node199", "10.9.37.171"},
+    {"a hash in 240/4", V6_ONLY, NULL, "node2", "10.116.230.28"},
+    {"a hash in the last unicast range stays", V6_ONLY, NULL, "node245", "223.133.123.21"},
+    {"a hash in 169.254/16 stays", V6_ONLY, NULL, "node4025", "169.254.235.255"},
 };
 
 static void makes_router_ids(void **state)
