@@ -31,7 +31,7 @@ def test_open(net, graceful):
         until(lambda: sorted(ends(router)) == [("ipv4", "unicast"), ("ipv6", "unicast")], 30, "End-of-RIB of both")
         said = router.neighbor(SPEAKER)
         assert (said["version"], said["asn"], said["hold_time"], said["router_id"]) == (4, MY_AS, 57, "10.0.0.7")
-        assert sorted(map(int, said["capabilities"])) == [1, 2, 6, 64, 65, 70, 73], said
+        assert sorted(map(int, said["capabilities"])) == [1, 2, 64, 65], said
         assert said["capabilities"]["1"]["families"] == ["ipv4/unicast", "ipv6/unicast"]
         restart = said["capabilities"]["64"]
         assert restart["time"] == 120 and len(restart["address-family-flags"]) == (2 if graceful else 0), restart

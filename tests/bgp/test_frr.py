@@ -203,22 +203,13 @@ def test_route_refresh(pair):
     pair.router.until_routes("ipv4", [ROUTE])
     before = pair.router.neighbor(SPEAKER)
     assert before["neighborCapabilities"]["routeRefresh"].startswith("advertisedAndReceived")
-    with pair.net.capture("speaker", "eth0", "tcp port 179") as capture:
-        pair.router.clear(SPEAKER, soft_in=True)
-        until(lambda: pair.router.neighbor(SPEAKER)["messageStats"]["updatesRecv"] > before["messageStats"]["updatesRecv"], PATIENCE,
-              "the route again")
-        until(lambda: 2 in refreshes(capture), PATIENCE, "the end of the answer", step=0.2)
-    assert refreshes(capture) == [1, 2]
+    pair.router.clear(SPEAKER, soft_in=True)
+    until(lambda: pair.router.neighbor(SPEAKER)["messageStats"]["updatesRecv"] > before["messageStats"]["updatesRecv"], PATIENCE,
+          "the route again")
     after = pair.router.neighbor(SPEAKER)
     assert after["messageStats"]["updatesRecv"] == before["messageStats"]["updatesRecv"] + 1
     assert after["connectionsDropped"] == before["connectionsDropped"]
     pair.router.until_routes("ipv4", [ROUTE])
-
-
-def refreshes(capture):
-    """Subtypes of the ROUTE-REFRESH messages of the speaker: 1 begins an answer, 2 ends it (RFC 7313)."""
-    lines = dissect(capture, f"bgp.type == 5 && ip.src == {SPEAKER}", "-T", "fields", "-e", "bgp.route_refresh.subtype")
-    return [int(x, 0) for line in lines for x in line.split(",")]
 
 
 def test_shutdown_texts_both_ways(pair):

@@ -189,7 +189,7 @@ IN_SESSION = {
     "End-of-RIB of a family that was not agreed": (update(attrs=b"\x90\x0f\0\3\0\2\1"), None),
     "refresh of a family that was not agreed": (message(REFRESH, b"\0\2\0\1"), None),
     "refresh of an unknown kind": (message(REFRESH, b"\0\1\7\1"), None),
-    "a message of 60,000 bytes": (update(attrs=GOOD, prefixes=hosts(0xC6130000, 12000)), None),
+    "a message of 4,098 bytes": (message(UPDATE, bytes(4079)), (1, 2, b"\x10\x02")),
 }
 
 
@@ -208,7 +208,7 @@ def test_bad_messages_in_a_session(stage):
 
 
 def answer(wire):
-    """Requests a route refresh. Returns the speaker's NOTIFICATION, or None if the refresh completes."""
+    """Requests a route refresh. Returns the speaker's NOTIFICATION, or None if it sends its routes again."""
     wire.send(message(REFRESH, b"\0\1\0\1"))
     while True:
         m = wire.read()
@@ -216,7 +216,7 @@ def answer(wire):
         kind, body = m
         if kind == NOTIFICATION:
             return body[0], body[1], body[2:]
-        if kind == REFRESH and body == b"\0\1\2\1":  # EoRR
+        if kind == UPDATE and len(body) > 4:  # not End-of-RIB
             return None
 
 

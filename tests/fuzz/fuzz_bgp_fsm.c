@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "fuzz.h"
+#include "refresh_request.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -46,7 +47,7 @@ static void check_bytes(const struct script *s, const struct bgp_action *a)
     struct bgp_error e;
     struct bgp_open open;
 
-    require(a->len >= BGP_HEADER_LEN && bgp_header_read(&h, a->bytes, false, &e));
+    require(a->len >= BGP_HEADER_LEN && bgp_header_read(&h, a->bytes, &e));
     require(h.len == a->len);
     require(h.type == BGP_OPEN || h.type == BGP_KEEPALIVE || h.type == BGP_NOTIFICATION);
     if (h.type != BGP_OPEN)
@@ -142,7 +143,6 @@ static void write_open(struct script *s, struct wr *w)
         .caps = {.family = {(flags & 4) != 0, (flags & 8) != 0},
                  .multiprotocol = (flags & 12) != 0,
                  .refresh = true,
-                 .enhanced_refresh = (flags & 16) != 0,
                  .as4 = true,
                  .graceful = (flags & 32) != 0,
                  .restart_s = 120},
@@ -195,7 +195,7 @@ static void write_message(struct script *s, struct wr *w, uint8_t kind)
         write_raw(s, w, BGP_UPDATE);
         return;
     default:
-        bgp_refresh_write(w, (kind & 8) != 0 ? BGP_IPV6 : BGP_IPV4, BGP_REFRESH_REQUEST);
+        refresh_write(w, (kind & 8) != 0 ? BGP_IPV6 : BGP_IPV4);
         return;
     }
 }
@@ -212,7 +212,7 @@ static void hear(struct script *s, enum bgp_side c, uint8_t kind)
     write_message(s, &w, kind);
     if ((kind & 16) != 0)
         bytes[rd_u8(&s->in) % w.len] ^= rd_u8(&s->in);
-    if (!bgp_header_read(&h, bytes, bgp_fsm_extended(s->fsm, c), &e)) {
+    if (!bgp_header_read(&h, bytes, &e)) {
         bgp_fsm_bad_header(s->fsm, s->now, c, &e);
         return;
     }

@@ -30,7 +30,7 @@ static void check_error(const struct bgp_error *e)
     for (size_t i = 0; i < t.len; i++)
         require((uint8_t)t.chars[i] >= ' ' && t.chars[i] != 0x7f);
     bgp_notification_write(&w, e);
-    require(!w.bad && bgp_header_read(&h, bytes, false, &bad));
+    require(!w.bad && bgp_header_read(&h, bytes, &bad));
     require(h.type == BGP_NOTIFICATION && h.len == w.len);
     bgp_notification_read(&again, bytes + BGP_HEADER_LEN, w.len - BGP_HEADER_LEN);
     require(again.code == e->code && again.subcode == e->subcode);
@@ -54,9 +54,7 @@ static bool same(const struct bgp_open *x, const struct bgp_open *y)
     return x->asn == y->asn && x->hold_s == y->hold_s && x->id == y->id && a->as4 == b->as4 &&
            a->asn == b->asn && a->family[BGP_IPV4] == b->family[BGP_IPV4] &&
            a->family[BGP_IPV6] == b->family[BGP_IPV6] && a->refresh == b->refresh &&
-           a->enhanced_refresh == b->enhanced_refresh && a->v4_over_v6 == b->v4_over_v6 &&
-           a->extended_message == b->extended_message && same_graceful(a, b) &&
-           strcmp(a->hostname, b->hostname) == 0;
+           a->v4_over_v6 == b->v4_over_v6 && same_graceful(a, b);
 }
 
 static void check_open(const uint8_t *body, size_t len)
@@ -102,7 +100,7 @@ static void check_update(const uint8_t *body, size_t len, bool as4, bool ibgp)
 static void check_body(const struct bgp_header *h, const uint8_t *body, size_t len)
 {
     struct bgp_error e;
-    struct bgp_refresh refresh;
+    enum bgp_family family;
 
     switch (h->type) {
     case BGP_OPEN:
@@ -122,10 +120,9 @@ static void check_body(const struct bgp_header *h, const uint8_t *body, size_t l
         require(len == 0);
         return;
     case BGP_ROUTE_REFRESH:
-        if (bgp_refresh_read(&refresh, body, len, &e))
-            require(!refresh.known || refresh.subtype <= BGP_REFRESH_END);
-        else
-            check_error(&e);
+        require(len == 4);
+        if (bgp_refresh_read(&family, body, len))
+            require(body[1] == bgp_family_afi(family) && body[2] == 0);
         return;
     }
 }
@@ -136,7 +133,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
         struct bgp_header h;
         struct bgp_error e;
 
-        if (!bgp_header_read(&h, bytes, true, &e)) {
+        if (!bgp_header_read(&h, bytes, &e)) {
             require(e.code == BGP_ERR_HEADER);
             check_error(&e);
             return 0;

@@ -12,6 +12,7 @@
 #include "base/macro.h"
 #include "fuzz.h"
 #include "net/tcp.h"
+#include "refresh_request.h"
 #include "rib_message.h"
 
 #include <errno.h>
@@ -25,7 +26,7 @@ enum {
     STEPS = 200,
     BLOCKS = 64,       /* blocks of routes; the second half are IPv6 */
     BLOCK_ROUTES = 64, /* a few full transfers fill the sockets; a family fits into one message */
-    IN_MAX = 2 * BGP_EXTENDED_MAX,
+    IN_MAX = 32 * BGP_MESSAGE_MAX,
     RECEIVE_BUFFER = 4096,
     ROUNDS = 10000, /* limit until nothing more happens */
     PATIENCE_MS = 5000,
@@ -134,7 +135,7 @@ static void read_messages(struct script *s, struct end *e)
     struct bgp_error error;
 
     while (e->len >= BGP_HEADER_LEN) {
-        require(bgp_header_read(&h, e->in, true, &error));
+        require(bgp_header_read(&h, e->in, &error));
         if (h.len > e->len)
             return;
         if (h.type == BGP_UPDATE)
@@ -203,8 +204,6 @@ static void write_open(struct script *s, struct wr *w)
                  .as4 = true,
                  .asn = 64513,
                  .refresh = true,
-                 .enhanced_refresh = (flags & 8) != 0,
-                 .extended_message = (flags & 16) != 0,
                  .graceful = (flags & 32) != 0,
                  .with_notification = (flags & 64) != 0},
     };
@@ -229,7 +228,7 @@ static void write_raw(struct script *s, struct wr *w, uint8_t type)
 static void write_refreshes(struct wr *w, uint8_t kind)
 {
     for (unsigned i = 0; i < 1u + (kind & 3); i++)
-        bgp_refresh_write(w, (kind & 4) != 0 ? BGP_IPV6 : BGP_IPV4, BGP_REFRESH_REQUEST);
+        refresh_write(w, (kind & 4) != 0 ? BGP_IPV6 : BGP_IPV4);
 }
 
 static void say(struct script *s, struct end *e, uint8_t kind)

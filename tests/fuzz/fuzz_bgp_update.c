@@ -20,7 +20,7 @@ static void require(bool ok)
         abort();
 }
 
-enum { WITHDRAW = 1, IPV6 = 2, IBGP = 4, AS4 = 8, EXTENDED = 16, V4_OVER_V6 = 32, PAIR = 64 };
+enum { WITHDRAW = 1, IPV6 = 2, IBGP = 4, AS4 = 8, V4_OVER_V6 = 32, PAIR = 64 };
 
 struct input {
     uint8_t flags;
@@ -90,7 +90,7 @@ static void check(const struct bgp_update *u, size_t len, const struct input *in
     uint32_t count = (uint32_t)u->prefix_count;
     bool withdraws = (in->flags & WITHDRAW) != 0;
 
-    require(bgp_header_read(&h, u->w.start, (in->flags & EXTENDED) != 0, &e));
+    require(bgp_header_read(&h, u->w.start, &e));
     require(h.type == BGP_UPDATE && h.len == len);
     require(bgp_update_check(&sum, u->w.start + BGP_HEADER_LEN, len - BGP_HEADER_LEN, in->path.as4,
                              in->path.ibgp, &e) == BGP_UPDATE_GOOD);
@@ -103,12 +103,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
     struct rd r = rd_from(bytes, len);
     struct input in = {0};
-    size_t max;
+    const size_t max = BGP_MESSAGE_MAX;
     uint8_t *out;
     struct bgp_update u;
 
     read_input(&in, &r);
-    max = (in.flags & EXTENDED) != 0 ? BGP_EXTENDED_MAX : BGP_MESSAGE_MAX;
     out = xmalloc(max);
     if (begin(&u, out, max, &in)) {
         while (r.left > 0) {

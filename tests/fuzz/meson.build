@@ -10,7 +10,7 @@ fuzz_targets = {
   'arp': [l2],
   'bfd': [bfd],
   'bfd_fsm': [bfd],
-  'bgp_fsm': [bgp],
+  'bgp_fsm': [bgp, rib_message],
   'bgp_message': [bgp],
   'bgp_rib': [rib_message],
   'bgp_session': [bgp, rib_message],

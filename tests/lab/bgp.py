@@ -240,8 +240,8 @@ def reread(s, *objects):
 # --- what we send ---
 
 
-# Warnings to ignore: TCP resets, D-SACKs, and a message longer than 4,096 octets, which tshark 4.0 does not expect (RFC 8654).
-HARMLESS = "tcp.flags.reset == 1 || tcp.options.sack.dsack || (bgp.length.invalid && bgp.length > 4096)"
+# Warnings to ignore: TCP resets and D-SACKs.
+HARMLESS = "tcp.flags.reset == 1 || tcp.options.sack.dsack"
 
 
 @contextlib.contextmanager

@@ -274,8 +274,7 @@ static uint64_t total_sent(const struct bgp_peer_view *v)
 {
     const struct bgp_fsm_counts *c = v->counts;
 
-    return c->opens_sent + c->notifications_sent + c->keepalives_sent + updates_sent(v) +
-           v->refreshes_sent;
+    return c->opens_sent + c->notifications_sent + c->keepalives_sent + updates_sent(v);
 }
 
 static uint64_t total_received(const struct bgp_peer_view *v)
@@ -312,7 +311,7 @@ static uint64_t bgp_value(const struct bgp_peer_view *v, enum bgp_fact which)
     case BGP_KEEPALIVES_RECEIVED:
         return v->counts->keepalives_received;
     case BGP_REFRESHES_SENT:
-        return v->refreshes_sent;
+        return 0;
     case BGP_TOTAL_SENT:
         return total_sent(v);
     case BGP_TOTAL_RECEIVED:
@@ -496,8 +495,7 @@ static const struct metric_family bgp_metrics_families[] = {
     {"metallb_bgp_keepalives_received", METRIC_COUNTER, "KEEPALIVE messages from the peer.",
      emit_bgp, BGP_KEEPALIVES_RECEIVED},
     {"metallb_bgp_route_refresh_sent", METRIC_COUNTER,
-     "ROUTE-REFRESH messages to the peer: the marks around routes that are sent again.", emit_bgp,
-     BGP_REFRESHES_SENT},
+     "ROUTE-REFRESH messages to the peer. SteelLB sends none.", emit_bgp, BGP_REFRESHES_SENT},
     {"metallb_bgp_total_sent", METRIC_COUNTER, "Messages of all types to the peer.", emit_bgp,
      BGP_TOTAL_SENT},
     {"metallb_bgp_total_received", METRIC_COUNTER, "Messages of all types from the peer.", emit_bgp,

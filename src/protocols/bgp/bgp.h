@@ -126,7 +126,6 @@ struct bgp_peer_view {
     struct bgp_rib_peer_counts routes;
     struct bgp_next_hop next_hop[BGP_FAMILIES];
     uint64_t updates_sent, end_of_rib_sent;
-    uint64_t refreshes_sent;                   /* BoRR and EoRR messages (RFC 7313) */
     const char *last_error;                    /* "": none */
     struct bgp_error last_sent, last_received; /* code 0: none */
     const char *no_next_hop[BGP_FAMILIES];     /* why there is none; NULL: there is, or no need */

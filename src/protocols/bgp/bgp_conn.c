@@ -329,7 +329,7 @@ static size_t conn_take_messages(struct bgp_conn *c, const uint8_t *bytes, size_
         struct bgp_header h;
         struct bgp_error e;
 
-        if (!bgp_header_read(&h, bytes + at, bgp_fsm_extended(s->fsm, c->which), &e)) {
+        if (!bgp_header_read(&h, bytes + at, &e)) {
             bgp_fsm_bad_header(s->fsm, mono_now(), c->which, &e);
             s->engine->owner->run(s);
             return len;
@@ -357,7 +357,7 @@ static void conn_keep(struct bgp_conn *c, const uint8_t *bytes, size_t len)
 
 void bgp_conn_read(struct bgp_conn *c)
 {
-    uint8_t *chunk = c->engine->in + BGP_EXTENDED_MAX, *bytes = chunk - c->partial_len;
+    uint8_t *chunk = c->engine->in + BGP_MESSAGE_MAX, *bytes = chunk - c->partial_len;
     ssize_t n = recv(c->fd, chunk, READ_CHUNK, 0);
     size_t len, used;
 

@@ -956,13 +956,6 @@ const struct bgp_agreement *bgp_fsm_agreement(const struct bgp_fsm *f)
     return NULL;
 }
 
-bool bgp_fsm_extended(const struct bgp_fsm *f, enum bgp_side c)
-{
-    const struct bgp_fsm_conn *conn = &f->conns[c];
-
-    return conn->phase >= BGP_PHASE_OPEN_CONFIRM && conn->agreed.extended_message;
-}
-
 const struct bgp_fsm_counts *bgp_fsm_counts(const struct bgp_fsm *f)
 {
     return &f->counts;

@@ -48,10 +48,9 @@ struct bgp_fsm_options {
     bool v4_over_v6;           /* offer RFC 8950 */
     bool graceful;             /* list the families in capability 64 */
     uint16_t restart_s;        /* of capability 64 */
-    bool forwarding;   /* F bit: the forwarding state was preserved; false on the first start
-                          after a boot. Ignored after the first session */
-    bool dials;        /* false: only listens */
-    char hostname[65]; /* for capability 73; "": none */
+    bool forwarding; /* F bit: the forwarding state was preserved; false on the first start
+                        after a boot. Ignored after the first session */
+    bool dials;      /* false: only listens */
 };
 
 struct bgp_fsm;
@@ -116,7 +115,7 @@ enum bgp_action_kind {
     BGP_DO_CLOSE,     /* connection `conn`, after what is queued is sent; or cancel the dial */
     BGP_DO_UP,        /* Established on `conn`; see bgp_fsm_agreement */
     BGP_DO_DOWN,      /* no longer Established: clear the Adj-RIB-Out */
-    BGP_DO_REFRESH,   /* send `family` again; `enhanced`: between BoRR and EoRR (RFC 7313) */
+    BGP_DO_REFRESH,   /* send `family` again (RFC 2918) */
     BGP_TELL_STATE,   /* the state has changed */
     BGP_TELL_SENT,    /* a NOTIFICATION was sent: `error` */
     BGP_TELL_RECEIVED /* a NOTIFICATION was received: `error` */
@@ -126,7 +125,6 @@ struct bgp_action {
     enum bgp_action_kind kind;
     enum bgp_side conn;
     enum bgp_family family;
-    bool enhanced;
     const uint8_t *bytes; /* valid until the next call of bgp_fsm_next */
     size_t len;
     struct bgp_error error; /* of BGP_DO_DOWN: the one that we send, or the code 0 */
@@ -138,7 +136,7 @@ bool bgp_fsm_next(struct bgp_fsm *f, struct bgp_action *ret);
 
 /* What the OPENs of the session agreed on. */
 struct bgp_agreement {
-    bool ibgp, as4, extended_message, enhanced_refresh, v4_over_v6;
+    bool ibgp, as4, v4_over_v6;
     bool keeps_routes; /* the peer does, when we restart: both OPENs had graceful restart */
     bool family[BGP_FAMILIES];
     uint16_t hold_s, keepalive_s;
@@ -148,7 +146,6 @@ struct bgp_agreement {
 
 enum bgp_state bgp_fsm_state(const struct bgp_fsm *f);
 const struct bgp_agreement *bgp_fsm_agreement(const struct bgp_fsm *f); /* NULL: not Established */
-bool bgp_fsm_extended(const struct bgp_fsm *f, enum bgp_side c);        /* for bgp_header_read */
 
 struct bgp_fsm_counts {
     uint64_t opens_sent, opens_received, notifications_sent, notifications_received;

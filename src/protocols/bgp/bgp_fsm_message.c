@@ -117,21 +117,12 @@ static void on_update(struct bgp_fsm *f, struct mono now, enum bgp_side c, struc
 static void on_refresh(struct bgp_fsm *f, struct mono now, enum bgp_side c, struct rd body)
 {
     const struct bgp_agreement *a = &f->conns[c].agreed;
-    struct bgp_refresh refresh;
-    struct bgp_error e;
-    struct bgp_action *act;
+    enum bgp_family family;
 
     f->counts.refreshes_received++;
     bgp_fsm_start_hold(&f->conns[c], now);
-    if (!bgp_refresh_read(&refresh, body.pos, body.left, &e)) {
-        bgp_fsm_fail(f, now, c, &e, NULL);
-        return;
-    }
-    if (!refresh.known || !a->family[refresh.family] || refresh.kind != BGP_REFRESH_REQUEST)
-        return;
-    act = bgp_fsm_add_action(f, BGP_DO_REFRESH, c);
-    act->family = refresh.family;
-    act->enhanced = a->enhanced_refresh;
+    if (bgp_refresh_read(&family, body.pos, body.left) && a->family[family])
+        bgp_fsm_add_action(f, BGP_DO_REFRESH, c)->family = family;
 }
 
 static void in_open_sent(struct bgp_fsm *f, struct mono now, enum bgp_side c, enum bgp_type type,

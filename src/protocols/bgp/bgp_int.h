@@ -61,9 +61,7 @@ struct bgp_conn {
 /* For each family of a session: what is to be sent besides changed routes. */
 struct bgp_marks {
     bool end_of_rib;
-    bool again;         /* all routes (RFC 2918) */
-    bool refresh_begin; /* BoRR, then all routes, then EoRR (RFC 7313) */
-    bool refresh_end;   /* EoRR */
+    bool again; /* all routes (RFC 2918) */
 };
 
 struct bgp_session {
@@ -86,12 +84,11 @@ struct bgp_session {
     enum bgp_side up_on;
     struct bgp_path path;
     bool carries[BGP_FAMILIES], v4_over_v6;
-    size_t message_max; /* bytes */
     const char *no_next_hop[BGP_FAMILIES];
     struct bgp_marks marks[BGP_FAMILIES];
     struct mono complete_at; /* latest time of End-of-RIB */
 
-    uint64_t updates_sent, end_of_rib_sent, refreshes_sent;
+    uint64_t updates_sent, end_of_rib_sent;
     struct bgp_error last_sent, last_received;
     char *dial_error; /* why the last dial failed, already logged; or NULL */
     struct log_limit limit_sent, limit_received;
@@ -139,8 +136,8 @@ struct bgp {
     void (*shutdown_done)(void *arg);
     void *shutdown_arg;
 
-    uint8_t in[READ_CHUNK + BGP_EXTENDED_MAX];
-    uint8_t out[FILL_MIN + BGP_EXTENDED_MAX];
+    uint8_t in[READ_CHUNK + BGP_MESSAGE_MAX];
+    uint8_t out[FILL_MIN + BGP_MESSAGE_MAX];
 };
 
 /* --- bgp_session.c: one peer --- */

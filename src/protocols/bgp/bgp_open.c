@@ -26,11 +26,8 @@ enum capability {
     CAP_MULTIPROTOCOL = 1,
     CAP_REFRESH = 2,
     CAP_EXTENDED_NEXT_HOP = 5,
-    CAP_EXTENDED_MESSAGE = 6,
     CAP_GRACEFUL = 64,
     CAP_AS4 = 65,
-    CAP_ENHANCED_REFRESH = 70,
-    CAP_FQDN = 73,
     CAP_OLD_REFRESH = 128,
 };
 
@@ -121,20 +118,6 @@ static void write_as4(struct wr *w, bool offered, uint32_t asn)
     end_len8(w, at);
 }
 
-/* draft-walton-bgp-hostname-capability: host name and domain, each after its length. */
-static void write_fqdn(struct wr *w, const char *hostname)
-{
-    size_t len = strlen(hostname), at;
-
-    if (len == 0)
-        return;
-    at = begin_capability(w, CAP_FQDN);
-    wr_u8(w, (uint8_t)len);
-    wr_bytes(w, hostname, len);
-    wr_u8(w, 0);
-    end_len8(w, at);
-}
-
 static void write_capabilities(struct wr *w, const struct bgp_open *o)
 {
     const struct bgp_capabilities *c = &o->caps;
@@ -142,11 +125,8 @@ static void write_capabilities(struct wr *w, const struct bgp_open *o)
     write_families(w, c);
     write_flag(w, c->refresh, CAP_REFRESH);
     write_extended_next_hop(w, c->v4_over_v6);
-    write_flag(w, c->extended_message, CAP_EXTENDED_MESSAGE);
     write_graceful(w, c);
     write_as4(w, c->as4, o->asn);
-    write_flag(w, c->enhanced_refresh, CAP_ENHANCED_REFRESH);
-    write_fqdn(w, c->hostname);
 }
 
 void bgp_open_write(struct wr *w, const struct bgp_open *o)
@@ -252,23 +232,6 @@ static bool read_as4(struct reading *in, struct rd r)
     return true;
 }
 
-/* For display only: a malformed or long name is accepted. */
-static bool read_fqdn(struct reading *in, struct rd r)
-{
-    char *name = in->open.caps.hostname;
-    size_t room = sizeof(in->open.caps.hostname) - 1, len = rd_u8(&r);
-
-    len = len < r.left ? len : r.left;
-    len = len < room ? len : room;
-    rd_copy(&r, name, len);
-    name[len] = '\0';
-    for (size_t i = 0; i < len; i++) {
-        if (name[i] <= ' ' || name[i] > '~')
-            name[i] = '?';
-    }
-    return true;
-}
-
 static bool read_capability(struct reading *in, uint8_t code, struct rd value)
 {
     struct bgp_capabilities *c = &in->open.caps;
@@ -282,18 +245,10 @@ static bool read_capability(struct reading *in, uint8_t code, struct rd value)
         return true;
     case CAP_EXTENDED_NEXT_HOP:
         return read_extended_next_hop(in, value);
-    case CAP_EXTENDED_MESSAGE:
-        c->extended_message = true;
-        return true;
     case CAP_GRACEFUL:
         return read_graceful(in, value);
     case CAP_AS4:
         return read_as4(in, value);
-    case CAP_ENHANCED_REFRESH:
-        c->enhanced_refresh = true;
-        return true;
-    case CAP_FQDN:
-        return read_fqdn(in, value);
     default: /* unknown capabilities are ignored (RFC 5492 section 3) */
         return true;
     }
@@ -391,8 +346,6 @@ struct bgp_open bgp_agree_offer(const struct bgp_fsm_options *o, struct bgp_rest
         .hold_s = o->hold_s,
         .id = o->id,
         .caps = {.refresh = true,
-                 .enhanced_refresh = true,
-                 .extended_message = true,
                  .v4_over_v6 = o->v4_over_v6 && o->family[BGP_IPV4],
                  .as4 = true,
                  .asn = o->local_as,
@@ -408,7 +361,6 @@ struct bgp_open bgp_agree_offer(const struct bgp_fsm_options *o, struct bgp_rest
         open.caps.graceful_family[i] = o->graceful && o->family[i];
         open.caps.forwarding[i] = open.caps.graceful_family[i] && bits.forwarding;
     }
-    memcpy(open.caps.hostname, o->hostname, sizeof(open.caps.hostname));
     return open;
 }
 
@@ -522,8 +474,6 @@ bool bgp_agree(struct bgp_agreement *ret, const struct bgp_fsm_options *o,
     struct bgp_agreement a = {
         .ibgp = bgp_agree_is_ibgp(o),
         .as4 = caps->as4,
-        .extended_message = caps->extended_message,
-        .enhanced_refresh = caps->enhanced_refresh,
         .hold_s = theirs->hold_s < o->hold_s ? theirs->hold_s : o->hold_s,
         .peer_as = theirs->asn,
         .peer_id = theirs->id,

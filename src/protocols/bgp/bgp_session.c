@@ -130,7 +130,7 @@ static void bgp_session_log_next_hop(const struct bgp_session *s, enum bgp_famil
  * only the last state of a route is sent.
  */
 
-enum { MARK_MAX = 30 }; /* bytes: End-of-RIB, or a route refresh message */
+enum { MARK_MAX = 30 }; /* bytes of an End-of-RIB */
 
 void bgp_routes_changed(struct bgp *b)
 {
@@ -149,43 +149,24 @@ static bool may_end_rib(const struct bgp_session *s)
     return s->engine->complete || !mono_is_set(s->complete_at);
 }
 
-/* Writes the messages that precede the next routes. Returns their length. */
-static size_t write_begins(struct bgp_session *s, uint8_t *bytes)
+static void begin_refreshes(struct bgp_session *s)
 {
-    struct wr w = wr_to(bytes, (size_t)BGP_FAMILIES * MARK_MAX);
-
     for (int f = 0; f < BGP_FAMILIES; f++) {
-        struct bgp_marks *m = &s->marks[f];
-
-        if (m->again)
+        if (s->marks[f].again)
             bgp_rib_peer_again(s->engine->rib, s->id, (enum bgp_family)f);
-        m->again = false;
-        /* RFC 7313 section 4: no BoRR before End-of-RIB. */
-        if (!m->refresh_begin || m->end_of_rib)
-            continue;
-        m->refresh_begin = false;
-        m->refresh_end = true;
-        bgp_refresh_write(&w, (enum bgp_family)f, BGP_REFRESH_BEGIN);
-        s->refreshes_sent++;
-        bgp_rib_peer_again(s->engine->rib, s->id, (enum bgp_family)f);
+        s->marks[f].again = false;
     }
-    return w.len;
 }
 
 /* Writes the messages that follow the last route. Returns their length. */
 static size_t write_ends(struct bgp_session *s, uint8_t *bytes)
 {
-    struct wr w = wr_to(bytes, (size_t)BGP_FAMILIES * 2 * MARK_MAX);
+    struct wr w = wr_to(bytes, (size_t)BGP_FAMILIES * MARK_MAX);
 
     for (int f = 0; f < BGP_FAMILIES; f++) {
         struct bgp_marks *m = &s->marks[f];
         uint8_t end[MARK_MAX];
 
-        if (m->refresh_end) {
-            m->refresh_end = false;
-            bgp_refresh_write(&w, (enum bgp_family)f, BGP_REFRESH_END);
-            s->refreshes_sent++;
-        }
         if (m->end_of_rib && may_end_rib(s)) {
             m->end_of_rib = false;
             wr_bytes(&w, end, bgp_update_end_of_rib(end, (enum bgp_family)f));
@@ -198,10 +179,11 @@ static size_t write_ends(struct bgp_session *s, uint8_t *bytes)
 /* Fills one buffer with messages. Returns their length; 0: there is nothing to send. */
 static size_t fill(struct bgp_session *s, uint8_t *bytes)
 {
-    size_t len = write_begins(s, bytes);
+    size_t len = 0;
 
+    begin_refreshes(s);
     while (len < FILL_MIN) {
-        size_t n = bgp_rib_peer_next(s->engine->rib, s->id, &s->path, bytes + len, s->message_max);
+        size_t n = bgp_rib_peer_next(s->engine->rib, s->id, &s->path, bytes + len, BGP_MESSAGE_MAX);
 
         if (n == 0)
             return len + write_ends(s, bytes + len);
@@ -260,16 +242,11 @@ void bgp_send_last(struct bgp_session *s)
 }
 
 /* Sets a flag only: many requests in a row cost one walk over the routes. */
-static void bgp_send_refresh(struct bgp_session *s, enum bgp_family f, bool enhanced)
+static void bgp_send_refresh(struct bgp_session *s, enum bgp_family f)
 {
     if (!s->up || !s->carries[f])
         return;
-    if (enhanced) {
-        s->marks[f].refresh_begin = true;
-        s->marks[f].refresh_end = false; /* a request during the dump starts it anew */
-    } else {
-        s->marks[f].again = true;
-    }
+    s->marks[f].again = true;
     bgp_routes_changed(s->engine);
 }
 
@@ -401,7 +378,6 @@ static void session_up(struct bgp_session *s, enum bgp_side on)
     };
     memcpy(s->carries, a->family, sizeof(s->carries));
     s->v4_over_v6 = a->v4_over_v6;
-    s->message_max = a->extended_message ? BGP_EXTENDED_MAX : BGP_MESSAGE_MAX;
     forget_dial_error(s);
     bgp_session_log_up(s);
     bgp_rib_peer_up(s->engine->rib, s->id, s->carries);
@@ -458,7 +434,7 @@ static void session_perform(struct bgp_session *s, const struct bgp_action *a)
         session_down(s, &a->error);
         return;
     case BGP_DO_REFRESH:
-        bgp_send_refresh(s, a->family, a->enhanced);
+        bgp_send_refresh(s, a->family);
         return;
     case BGP_TELL_STATE:
         session_tell(s, BGP_PEER_STATE, bgp_state_name(bgp_fsm_state(s->fsm)));

@@ -36,7 +36,7 @@ struct bgp_path {
 
 /*
  * A message under construction: begin writes the attributes, add a prefix, end returns the length.
- * `max` is BGP_MESSAGE_MAX, or BGP_EXTENDED_MAX if that was agreed (RFC 8654).
+ * `max` is the size of `bytes`.
  */
 struct bgp_update {
     struct wr w;

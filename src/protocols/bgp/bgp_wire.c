@@ -247,26 +247,23 @@ enum { AFI_IPV4 = 1, AFI_IPV6 = 2 };
 
 enum { MARKER_LEN = 16 };
 
-enum { REFRESH_BAD_LENGTH = 1 };
-
 enum { HEADER_NOT_SYNCHRONISED = 1, HEADER_BAD_LENGTH = 2, HEADER_BAD_TYPE = 3 };
 
 static const uint8_t marker[MARKER_LEN] = {
     255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255,
 };
 
-/* Lengths of whole messages (RFC 4271 section 4, RFC 8654 section 4, RFC 2918 section 3). A longer
- * ROUTE-REFRESH is rejected by bgp_refresh_read, since the answer depends on its subtype. */
+/* Lengths of whole messages (RFC 4271 section 4, RFC 2918 section 3). */
 struct limits {
-    uint16_t min, max, max_extended;
+    uint16_t min, max;
 };
 
 static const struct limits limits_of[] = {
-    [BGP_OPEN] = {29, BGP_MESSAGE_MAX, BGP_MESSAGE_MAX},
-    [BGP_UPDATE] = {23, BGP_MESSAGE_MAX, BGP_EXTENDED_MAX},
-    [BGP_NOTIFICATION] = {21, BGP_MESSAGE_MAX, BGP_EXTENDED_MAX},
-    [BGP_KEEPALIVE] = {BGP_HEADER_LEN, BGP_HEADER_LEN, BGP_HEADER_LEN},
-    [BGP_ROUTE_REFRESH] = {23, BGP_MESSAGE_MAX, BGP_EXTENDED_MAX},
+    [BGP_OPEN] = {29, BGP_MESSAGE_MAX},
+    [BGP_UPDATE] = {23, BGP_MESSAGE_MAX},
+    [BGP_NOTIFICATION] = {21, BGP_MESSAGE_MAX},
+    [BGP_KEEPALIVE] = {BGP_HEADER_LEN, BGP_HEADER_LEN},
+    [BGP_ROUTE_REFRESH] = {23, 23},
 };
 
 /* --- families --- */
@@ -331,12 +328,11 @@ static struct bgp_error bad_type(uint8_t type)
     return e;
 }
 
-bool bgp_header_read(struct bgp_header *ret, const uint8_t *bytes, bool extended,
-                     struct bgp_error *ret_err)
+bool bgp_header_read(struct bgp_header *ret, const uint8_t *bytes, struct bgp_error *ret_err)
 {
     struct rd r = rd_from(bytes, BGP_HEADER_LEN);
     uint8_t mark[MARKER_LEN], type;
-    uint16_t len, max = extended ? BGP_EXTENDED_MAX : BGP_MESSAGE_MAX;
+    uint16_t len;
     const struct limits *limits;
 
     rd_copy(&r, mark, sizeof(mark));
@@ -346,7 +342,7 @@ bool bgp_header_read(struct bgp_header *ret, const uint8_t *bytes, bool extended
         *ret_err = bgp_error_of(BGP_ERR_HEADER, HEADER_NOT_SYNCHRONISED);
         return false;
     }
-    if (len < BGP_HEADER_LEN || len > max) {
+    if (len < BGP_HEADER_LEN || len > BGP_MESSAGE_MAX) {
         *ret_err = bad_length(len);
         return false;
     }
@@ -355,7 +351,7 @@ bool bgp_header_read(struct bgp_header *ret, const uint8_t *bytes, bool extended
         return false;
     }
     limits = &limits_of[type];
-    if (len < limits->min || len > (extended ? limits->max_extended : limits->max)) {
+    if (len < limits->min || len > limits->max) {
         *ret_err = bad_length(len);
         return false;
     }
@@ -392,48 +388,12 @@ void bgp_notification_read(struct bgp_error *ret, const uint8_t *body, size_t le
     *ret = e;
 }
 
-void bgp_refresh_write(struct wr *w, enum bgp_family family, enum bgp_refresh_kind kind)
-{
-    size_t len_at = bgp_message_begin(w, BGP_ROUTE_REFRESH);
-
-    wr_u16(w, bgp_family_afi(family));
-    wr_u8(w, (uint8_t)kind);
-    wr_u8(w, BGP_SAFI_UNICAST);
-    bgp_message_end(w, len_at);
-}
-
-/* RFC 7313 section 5: for BoRR and EoRR the data are the message, as much of it as fits. */
-static struct bgp_error bad_refresh(const uint8_t *body, size_t len, uint8_t subtype)
-{
-    struct bgp_error e = bgp_error_of(BGP_ERR_REFRESH, REFRESH_BAD_LENGTH);
-    struct wr w = wr_to(e.data, sizeof(e.data));
-    size_t len_at = bgp_message_begin(&w, BGP_ROUTE_REFRESH), room = sizeof(e.data) - w.len;
-
-    if (subtype != BGP_REFRESH_BEGIN && subtype != BGP_REFRESH_END)
-        return bad_length((uint16_t)(BGP_HEADER_LEN + len));
-    wr_fill16(&w, len_at, (uint16_t)(BGP_HEADER_LEN + len));
-    wr_bytes(&w, body, len < room ? len : room);
-    e.data_len = (uint16_t)w.len;
-    return e;
-}
-
-bool bgp_refresh_read(struct bgp_refresh *ret, const uint8_t *body, size_t len,
-                      struct bgp_error *ret_err)
+bool bgp_refresh_read(enum bgp_family *ret, const uint8_t *body, size_t len)
 {
     struct rd r = rd_from(body, len);
-    struct bgp_refresh m = {0};
+    const uint16_t afi = rd_u16(&r);
+    const uint8_t subtype = rd_u8(&r), safi = rd_u8(&r);
 
-    m.afi = rd_u16(&r);
-    m.subtype = rd_u8(&r);
-    m.safi = rd_u8(&r);
-    if (!rd_done(&r)) {
-        *ret_err = bad_refresh(body, len, m.subtype);
-        return false;
-    }
-    if (bgp_family_find(&m.family, m.afi, m.safi) && m.subtype <= BGP_REFRESH_END) {
-        m.known = true;
-        m.kind = (enum bgp_refresh_kind)m.subtype;
-    }
-    *ret = m;
-    return true;
+    /* Other subtypes mark the peer's own refresh (RFC 7313), and request nothing. */
+    return rd_done(&r) && subtype == 0 && bgp_family_find(ret, afi, safi);
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Encoding and decoding of BGP messages: RFC 4271, 4760 (multiprotocol), 5492 and 9072
- * (capabilities), 6793 (4-byte AS), 8950 (IPv6 next hops for IPv4), 2918 and 7313 (route refresh),
- * 4724 and 8538 (graceful restart), 8654 (extended messages), 9003 (shutdown text), 7606 (error
- * handling). Received UPDATEs are only checked and counted; bgp_update.h writes ours.
+ * (capabilities), 6793 (4-byte AS), 8950 (IPv6 next hops for IPv4), 2918 (route refresh), 4724 and
+ * 8538 (graceful restart), 9003 (shutdown text), 7606 (error handling). Received UPDATEs are only
+ * checked and counted; bgp_update.h writes ours.
  */
 #pragma once
 
@@ -18,7 +18,6 @@
 enum {
     BGP_HEADER_LEN = 19,
     BGP_MESSAGE_MAX = 4096,
-    BGP_EXTENDED_MAX = 65535, /* RFC 8654; not for OPEN and KEEPALIVE */
     BGP_AS_TRANS = 23456,
     BGP_TEXT_MAX = 255, /* bytes of a shutdown communication (RFC 9003) */
 };
@@ -104,12 +103,9 @@ struct bgp_header {
     uint16_t len; /* of the whole message */
 };
 
-/*
- * Reads BGP_HEADER_LEN bytes. `extended`: RFC 8654 was agreed. False if marker, type, or length for
- * that type are invalid; *ret_err is the NOTIFICATION to send.
- */
-bool bgp_header_read(struct bgp_header *ret, const uint8_t *bytes, bool extended,
-                     struct bgp_error *ret_err);
+/* Reads BGP_HEADER_LEN bytes. False if marker, type, or length for that type are invalid; *ret_err
+ * is the NOTIFICATION to send. */
+bool bgp_header_read(struct bgp_header *ret, const uint8_t *bytes, struct bgp_error *ret_err);
 
 /* Writes a header without length, which bgp_message_end fills in: pass it the returned value. */
 size_t bgp_message_begin(struct wr *w, enum bgp_type type);
@@ -120,8 +116,6 @@ void bgp_message_end(struct wr *w, size_t len_at);
 struct bgp_capabilities {
     bool family[BGP_FAMILIES]; /* multiprotocol (1) */
     bool refresh;              /* route refresh (2); when reading also the old code (128) */
-    bool enhanced_refresh;     /* (70) */
-    bool extended_message;     /* (6) */
     bool v4_over_v6;           /* extended next hop (5): IPv4 unicast with an IPv6 next hop */
     bool as4;                  /* (65), with `asn`; writing uses that of struct bgp_open */
     uint32_t asn;
@@ -133,7 +127,6 @@ struct bgp_capabilities {
 
     bool multiprotocol; /* when reading: capability 1 exists, for any family; without it the session
                            carries IPv4 unicast */
-    char hostname[65];  /* FQDN (73), printable; "": none */
 };
 
 struct bgp_open {
@@ -159,20 +152,8 @@ void bgp_keepalive_write(struct wr *w);
 void bgp_notification_write(struct wr *w, const struct bgp_error *e);
 void bgp_notification_read(struct bgp_error *ret, const uint8_t *body, size_t len); /* len >= 2 */
 
-enum bgp_refresh_kind { BGP_REFRESH_REQUEST, BGP_REFRESH_BEGIN, BGP_REFRESH_END };
-
-struct bgp_refresh {
-    uint16_t afi;
-    uint8_t safi, subtype;
-    bool known; /* family and subtype are supported: */
-    enum bgp_family family;
-    enum bgp_refresh_kind kind;
-};
-
-void bgp_refresh_write(struct wr *w, enum bgp_family family, enum bgp_refresh_kind kind);
-/* False if the length is wrong; *ret_err is the NOTIFICATION to send (RFC 7313 section 5). */
-bool bgp_refresh_read(struct bgp_refresh *ret, const uint8_t *body, size_t len,
-                      struct bgp_error *ret_err);
+/* False if the message is to be ignored, because we do not know its family or subtype. */
+bool bgp_refresh_read(enum bgp_family *ret, const uint8_t *body, size_t len);
 
 /* --- received UPDATEs --- */
 

@@ -192,7 +192,7 @@ struct peering_place {
     uint32_t id;       /* router ID, if the BGPPeer has none */
     uint32_t vrf_ifindex;
     bool forwarding;
-    const char *refused, *blocked, *node;
+    const char *refused, *blocked;
 };
 
 void peering_peer_options(struct bgp_peer_options *ret, const struct peer *p,

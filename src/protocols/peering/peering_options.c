@@ -2,8 +2,6 @@
 /* Converts BGPPeers and BFDProfiles to the options of the BGP and BFD engines. Pure. */
 #include "peering/peering_int.h"
 
-#include <stdio.h>
-
 enum {
     DEFAULT_PORT = 179,
     RESTART_S = 120,
@@ -111,8 +109,6 @@ void peering_peer_options(struct bgp_peer_options *ret, const struct peer *p,
     ret->fsm.restart_s = RESTART_S;
     ret->fsm.forwarding = place->forwarding;
     ret->fsm.dials = true;
-    snprintf(ret->fsm.hostname, sizeof(ret->fsm.hostname), "%.*s",
-             (int)sizeof(ret->fsm.hostname) - 1, place->node);
 }
 
 static uint32_t microseconds(struct opt_int ms, uint32_t otherwise)

@@ -845,7 +845,6 @@ static void declare(struct peering *peering)
             .forwarding = peering->forwarding,
             .refused = why_refused(peering, p),
             .blocked = why_blocked(p),
-            .node = peering->node,
         };
 
         if (!p->duplicate)

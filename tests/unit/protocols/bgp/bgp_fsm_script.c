@@ -52,7 +52,7 @@ static void note_sent(struct script *s, const char *prefix, const struct bgp_act
     struct bgp_header h;
     char word[16];
 
-    if (!bgp_header_read(&h, a->bytes, false, &e) || h.len != a->len)
+    if (!bgp_header_read(&h, a->bytes, &e) || h.len != a->len)
         abort();
     switch (h.type) {
     case BGP_OPEN:
@@ -95,8 +95,8 @@ static void note_action(struct script *s, const struct bgp_action *a)
         note(s, prefix, "down");
         return;
     case BGP_DO_REFRESH:
-        text_printf(&s->trace, "%srefresh-%s%s", s->trace.len > 0 ? " " : "",
-                    bgp_family_name(a->family), a->enhanced ? "+" : "");
+        text_printf(&s->trace, "%srefresh-%s", s->trace.len > 0 ? " " : "",
+                    bgp_family_name(a->family));
         return;
     case BGP_TELL_STATE:
         note(s, "", bgp_state_name(bgp_fsm_state(s->fsm)));

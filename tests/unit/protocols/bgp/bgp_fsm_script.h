@@ -10,7 +10,7 @@
  * "took-some".
  *
  * The trace: "dial", "out:open", "out:keepalive", "out:6/7" (a NOTIFICATION), "out:close",
- * "out:up", "out:down", "refresh-ipv4", "refresh-ipv4+" (enhanced), and the names of states.
+ * "out:up", "out:down", "refresh-ipv4", and the names of states.
  */
 #pragma once
 

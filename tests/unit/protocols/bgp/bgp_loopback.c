@@ -231,9 +231,9 @@ bool router_take(struct fixture *f, struct router *r, struct message *ret)
         router_read(r);
         ret->header.len = 0;
         if (r->len >= BGP_HEADER_LEN)
-            assert_true(bgp_header_read(&ret->header, r->in, true, &e));
+            assert_true(bgp_header_read(&ret->header, r->in, &e));
     }
-    assert_true(bgp_header_read(&ret->header, r->in, true, &e));
+    assert_true(bgp_header_read(&ret->header, r->in, &e));
     if (r->len < ret->header.len)
         return router_take(f, r, ret);
     memcpy(ret->body, r->in + BGP_HEADER_LEN, ret->header.len - (size_t)BGP_HEADER_LEN);

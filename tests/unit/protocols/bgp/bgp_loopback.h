@@ -51,7 +51,7 @@ struct bgp_peer_options peer_of(const char *name, uint16_t port);
 
 struct message {
     struct bgp_header header;
-    uint8_t body[BGP_EXTENDED_MAX];
+    uint8_t body[BGP_MESSAGE_MAX];
 };
 
 extern const struct bgp_capabilities v4_caps, graceful_caps;

@@ -40,7 +40,7 @@ static bool serve(const struct fake_routers *r, const struct fake_conn *c)
     if (c->refused || c->peer < 0 ||
         recv(c->peer, header, sizeof(header), MSG_PEEK) != sizeof(header))
         return false;
-    assert_true(bgp_header_read(&h, header, true, &e));
+    assert_true(bgp_header_read(&h, header, &e));
     bytes = xmalloc(h.len);
     assert_int_equal(recv(c->peer, bytes, h.len, 0), h.len);
     if (h.type == BGP_OPEN)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Faults: peers that flood us or do not read, connections that fail, stalls of our process. */
 #include "bgp_loopback.h"
+#include "refresh_request.h"
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -298,7 +299,7 @@ static void test_many_refreshes(void **state)
     router_establish(f, &r, "r", v4_caps);
     assert_true(router_expect(f, &r, BGP_UPDATE, m));
     for (int i = 0; i < REQUESTS; i++)
-        bgp_refresh_write(&w, BGP_IPV4, BGP_REFRESH_REQUEST);
+        refresh_write(&w, BGP_IPV4);
     router_send(&r, w.start, w.len);
     assert_true(router_expect(f, &r, BGP_UPDATE, m));
     assert_int_equal(router_update(m).announced[BGP_IPV4], 5);
@@ -331,7 +332,6 @@ static void test_own_stall(void **state)
     router_free(&r);
 }
 
-/* RFC 7313 5 */
 static void test_long_refresh(void **state)
 {
     uint8_t bytes[64];
@@ -346,7 +346,7 @@ static void test_long_refresh(void **state)
     wr_u32(&w, 0);
     bgp_message_end(&w, len_at);
     router_send(&r, w.start, w.len);
-    assert_true(router_expect_error(f, &r, BGP_ERR_REFRESH, 1));
+    assert_true(router_expect_error(f, &r, BGP_ERR_HEADER, 2));
     engine_free(f);
     router_free(&r);
 }

@@ -249,17 +249,6 @@ static void test_listens_only(void **state)
         check_row(&rows[i], &o, &peer);
 }
 
-static void test_enhanced_refresh(void **state)
-{
-    static const struct row row = {"enhanced", UP, "out:refresh", "refresh-ipv4+", NULL};
-    struct bgp_fsm_options o = script_options();
-    struct bgp_open peer = script_peer();
-
-    (void)state;
-    peer.caps.enhanced_refresh = true;
-    check_row(&row, &o, &peer);
-}
-
 /* --- delays --- */
 
 /* Seconds until the next dial, before jitter: one of `steps`, or 0 if none matches. */
@@ -712,7 +701,6 @@ int main(void)
         cmocka_unit_test(test_peer_without_graceful_restart),
         cmocka_unit_test(test_hold_zero),
         cmocka_unit_test(test_listens_only),
-        cmocka_unit_test(test_enhanced_refresh),
         cmocka_unit_test(test_dials_double),
         cmocka_unit_test(test_router_boots_late),
         cmocka_unit_test(test_takeover),

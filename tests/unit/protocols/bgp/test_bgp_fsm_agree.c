@@ -201,17 +201,15 @@ static void test_capabilities(void **state)
     (void)state;
     o.family[BGP_IPV6] = o.v4_over_v6 = true;
     script_begin(&s, &o, false);
-    s.peer.caps.extended_message = s.peer.caps.enhanced_refresh = s.peer.caps.v4_over_v6 = true;
+    s.peer.caps.v4_over_v6 = true;
     script_run(&s, "start connected");
-    assert_false(bgp_fsm_extended(s.fsm, BGP_SIDE_OUT));
     script_run(&s, "out:open");
     assert_null(bgp_fsm_agreement(s.fsm));
-    assert_true(bgp_fsm_extended(s.fsm, BGP_SIDE_OUT));
     script_run(&s, "out:keepalive");
     a = bgp_fsm_agreement(s.fsm);
     assert_non_null(a);
     assert_true(a->family[BGP_IPV4] && a->family[BGP_IPV6]);
-    assert_true(a->as4 && a->extended_message && a->enhanced_refresh && a->v4_over_v6);
+    assert_true(a->as4 && a->v4_over_v6);
     assert_int_equal(a->peer_as, peer.asn);
     assert_int_equal(a->peer_id, peer.id);
     script_end(&s);
@@ -222,7 +220,7 @@ static void test_capabilities(void **state)
     a = bgp_fsm_agreement(s.fsm);
     assert_non_null(a);
     assert_true(a->family[BGP_IPV4] && !a->family[BGP_IPV6]);
-    assert_false(a->as4 || a->extended_message || a->enhanced_refresh || a->v4_over_v6);
+    assert_false(a->as4 || a->v4_over_v6);
     script_end(&s);
 }
 
@@ -251,7 +249,6 @@ static void test_offer(void **state)
     (void)state;
     o.family[BGP_IPV6] = o.v4_over_v6 = true;
     o.local_as = LONG_AS;
-    memcpy(o.hostname, "node-1", 7);
     script_begin(&s, &o, true);
     script_run(&s, "start connected");
     c = &s.sent_open.caps;
@@ -259,9 +256,8 @@ static void test_offer(void **state)
     assert_int_equal(s.sent_open.hold_s, 90);
     assert_int_equal(s.sent_open.id, o.id);
     assert_true(c->family[BGP_IPV4] && c->family[BGP_IPV6]);
-    assert_true(c->refresh && c->enhanced_refresh && c->extended_message && c->as4);
+    assert_true(c->refresh && c->as4);
     assert_true(c->v4_over_v6);
-    assert_string_equal(c->hostname, "node-1");
     /* Without graceful restart of our own: capability 64 has no families, R or F. */
     assert_true(c->graceful && c->with_notification && !c->restarting);
     assert_int_equal(c->restart_s, 120);

@@ -219,7 +219,7 @@ static void on_data(struct world *w, int me, enum bgp_side c, const struct packe
     struct bgp_header h;
     struct bgp_error e;
 
-    require(w, bgp_header_read(&h, p->bytes, bgp_fsm_extended(s->fsm, c), &e), "a good header");
+    require(w, bgp_header_read(&h, p->bytes, &e), "a good header");
     if (s->up && s->up_conn == c)
         s->heard = w->now;
     bgp_fsm_message(s->fsm, w->now, c, h.type, p->bytes + BGP_HEADER_LEN, p->len - BGP_HEADER_LEN);

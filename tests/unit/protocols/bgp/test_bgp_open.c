@@ -42,14 +42,10 @@ static void add_open(struct text *t, const struct bgp_open *o)
     add_if(t, c->family[BGP_IPV4], "ipv4");
     add_if(t, c->family[BGP_IPV6], "ipv6");
     add_if(t, c->refresh, "refresh");
-    add_if(t, c->enhanced_refresh, "enhanced");
-    add_if(t, c->extended_message, "extended");
     add_if(t, c->v4_over_v6, "v4-over-v6");
     if (c->as4)
         text_printf(t, " as4 %u", c->asn);
     add_graceful(t, c);
-    if (c->hostname[0] != '\0')
-        text_printf(t, " host %s", c->hostname);
 }
 
 static void add_result(struct text *t, const uint8_t *body, size_t len)
@@ -80,22 +76,21 @@ static const struct {
             "0206 010400010001 0206 010400020001 0202 8000 0202 0200 0202 4600"
             "0206 41040000fdea 0202 0600 020a 45080001010100020101 0206 490402723100"
             "020c 400ac07800010100 00020100 0210 470e 00010180000000 00020180000000",
-     "as 65002 hold 180 id c6120002 mp ipv4 ipv6 refresh enhanced extended as4 65002"
-     " graceful 120 R N 4 6 host r1"},
+     "as 65002 hold 180 id c6120002 mp ipv4 ipv6 refresh as4 65002"
+     " graceful 120 R N 4 6"},
     {"BIRD 2.0.12",
      MARKER "0051 01 04 5ba0 00f0 c6120001 34 0232 010400010001 010400020001 0200 "
             "400a007800010100 00020100 4104fa56ea01 4600 470e 00010100000e10 00020100000e10",
-     "as 4200000001 hold 240 id c6120001 mp ipv4 ipv6 refresh enhanced as4 4200000001"
+     "as 4200000001 hold 240 id c6120001 mp ipv4 ipv6 refresh as4 4200000001"
      " graceful 120 4 6"},
     {"GoBGP 3.10.0",
      MARKER "004d 01 04 fdeb 005a c6120003 30 022e 0200 490402766d00 010400010001 010400020001"
             "41040000fdeb 400a407800010100 00020100 0506000100010002",
-     "as 65003 hold 90 id c6120003 mp ipv4 ipv6 refresh v4-over-v6 as4 65003 graceful 120 N 4 6"
-     " host vm"},
+     "as 65003 hold 90 id c6120003 mp ipv4 ipv6 refresh v4-over-v6 as4 65003 graceful 120 N 4 6"},
     {"ExaBGP 4.2.21",
      MARKER "004f 01 04 fdec 00b4 c6120004 32 0206 010400010001 0206 010400020001"
             "0206 41040000fdec 020c 400a800a00010180 00020180 0202 0200 0202 4600 0202 0600",
-     "as 65004 hold 180 id c6120004 mp ipv4 ipv6 refresh enhanced extended as4 65004"
+     "as 65004 hold 180 id c6120004 mp ipv4 ipv6 refresh as4 65004"
      " graceful 10 R 4 F 6 F"},
 };
 
@@ -109,7 +104,7 @@ static void reads_those_of_others(void **state)
         struct bgp_header h;
         struct bgp_error e;
 
-        if (!bgp_header_read(&h, bytes, false, &e) || h.type != BGP_OPEN || h.len != len)
+        if (!bgp_header_read(&h, bytes, &e) || h.type != BGP_OPEN || h.len != len)
             fail_msg("%s: header", captured[i].name);
         add_result(&got, bytes + BGP_HEADER_LEN, len - BGP_HEADER_LEN);
         if (!str_eq(text_str(&got), captured[i].want))
@@ -147,9 +142,7 @@ static const struct {
     {"next hops of several kinds", FIXED "10 020e 050c 000100800002 000100010002",
      PLAIN " v4-over-v6"},
     {"next hops of VPN only", FIXED "0a 0208 0506 000100800002", PLAIN},
-    {"host name, made printable", FIXED "0a 0208 490604611bc32000", PLAIN " host a???"},
-    {"host name longer than its field", FIXED "06 0204 490240 61", PLAIN " host a"},
-    {"host name without a length", FIXED "04 0202 4900", PLAIN},
+    {"a malformed host name is ignored", FIXED "06 0204 490240 61", PLAIN},
     {"hold time 0", "04 fde9 0000 0a000002 00", "as 65001 hold 0 id 0a000002"},
     {"hold time 3", "04 fde9 0003 0a000002 00", "as 65001 hold 3 id 0a000002"},
 
@@ -198,19 +191,6 @@ static void reads_forms(void **state)
     }
 }
 
-static void long_host_name_is_cut(void **state)
-{
-    uint8_t body[512];
-    size_t len = unhex(body, sizeof(body), FIXED "55 0253 4951 4f");
-    struct bgp_error e;
-    struct bgp_open o;
-
-    (void)state;
-    memset(body + len, 'h', 80);
-    assert_true(bgp_open_read(&o, body, len + 80, &e));
-    assert_int_equal(strlen(o.caps.hostname), 64);
-}
-
 /* Outputs are written only on success. */
 static void failure_leaves_the_output(void **state)
 {
@@ -239,22 +219,18 @@ static const struct {
       .id = 0x0a000002,
       .caps = {.family = {true, false},
                .refresh = true,
-               .enhanced_refresh = true,
-               .extended_message = true,
                .as4 = true,
                .graceful = true,
                .with_notification = true,
                .restart_s = 120}},
-     MARKER "0035 01 04 fde9 0009 0a000002 18 0216"
-            "010400010001 0200 0600 40024078 41040000fde9 4600"},
+     MARKER "0031 01 04 fde9 0009 0a000002 14 0212"
+            "010400010001 0200 40024078 41040000fde9"},
     {"everything",
      {.asn = 4200000001,
       .hold_s = 180,
       .id = 0xc6120001,
       .caps = {.family = {true, true},
                .refresh = true,
-               .enhanced_refresh = true,
-               .extended_message = true,
                .v4_over_v6 = true,
                .as4 = true,
                .graceful = true,
@@ -262,11 +238,10 @@ static const struct {
                .with_notification = true,
                .restart_s = 120,
                .graceful_family = {true, true},
-               .forwarding = {false, true},
-               .hostname = "node-1"}},
-     MARKER "0055 01 04 5ba0 00b4 c6120001 38 0236"
-            "010400010001 010400020001 0200 0506000100010002 0600 400ac07800010100 00020180"
-            "4104fa56ea01 4600 4908066e6f64652d3100"},
+               .forwarding = {false, true}}},
+     MARKER "0047 01 04 5ba0 00b4 c6120001 2a 0228"
+            "010400010001 010400020001 0200 0506000100010002 400ac07800010100 00020180"
+            "4104fa56ea01"},
 };
 
 static void writes_ours(void **state)
@@ -291,29 +266,13 @@ static void writes_ours(void **state)
     }
 }
 
-static void longest_needs_no_extension(void **state)
-{
-    struct bgp_open o = written[2].open;
-    CLEANUP(text_done) struct text got = {0};
-    uint8_t bytes[512];
-    struct wr w = wr_to(bytes, sizeof(bytes));
-
-    (void)state;
-    memset(o.caps.hostname, 'n', 64);
-    o.caps.hostname[64] = '\0';
-    bgp_open_write(&w, &o);
-    assert_false(w.bad);
-    assert_int_equal(w.len, BGP_HEADER_LEN + 10 + bytes[28]);
-    add_result(&got, bytes + BGP_HEADER_LEN, w.len - BGP_HEADER_LEN);
-    assert_non_null(strstr(text_str(&got), "nnnnnnnn"));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(reads_those_of_others), cmocka_unit_test(reads_forms),
-        cmocka_unit_test(long_host_name_is_cut), cmocka_unit_test(failure_leaves_the_output),
-        cmocka_unit_test(writes_ours),           cmocka_unit_test(longest_needs_no_extension),
+        cmocka_unit_test(reads_those_of_others),
+        cmocka_unit_test(reads_forms),
+        cmocka_unit_test(failure_leaves_the_output),
+        cmocka_unit_test(writes_ours),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

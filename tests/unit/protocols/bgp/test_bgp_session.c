@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sessions without faults: messages, their order, and the effect of configuration changes. */
 #include "bgp_loopback.h"
+#include "refresh_request.h"
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -129,21 +130,16 @@ static void test_refresh(void **state)
     struct message *m = xcalloc(1, sizeof(*m));
 
     (void)state;
-    caps.enhanced_refresh = true;
     bgp_set_peers(f->bgp, &p, 1);
     bgp_routes_complete(f->bgp);
     engine_put(f, 0xc6120000, 5);
     router_establish(f, &r, "r", caps);
     assert_true(router_expect(f, &r, BGP_UPDATE, m)); /* routes */
     assert_true(router_expect(f, &r, BGP_UPDATE, m)); /* End-of-RIB */
-    bgp_refresh_write(&w, BGP_IPV4, BGP_REFRESH_REQUEST);
+    refresh_write(&w, BGP_IPV4);
     router_send(&r, w.start, w.len);
-    assert_true(router_expect(f, &r, BGP_ROUTE_REFRESH, m));
-    assert_int_equal(m->body[2], 1); /* BoRR */
     assert_true(router_expect(f, &r, BGP_UPDATE, m));
     assert_int_equal(router_update(m).announced[BGP_IPV4], 5);
-    assert_true(router_expect(f, &r, BGP_ROUTE_REFRESH, m));
-    assert_int_equal(m->body[2], 2); /* EoRR */
     assert_true(router_quiet(f, &r));
     free(m);
     engine_free(f);

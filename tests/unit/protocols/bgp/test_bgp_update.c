@@ -307,10 +307,8 @@ static const struct {
     size_t max, want; /* prefixes in a full message */
 } packed[] = {
     {"IPv4", BGP_IPV4, ANNOUNCE, &ebgp, BGP_MESSAGE_MAX, 809},
-    {"IPv4, extended", BGP_IPV4, ANNOUNCE, &ebgp, BGP_EXTENDED_MAX, 13097},
     {"IPv4, next hop of IPv6", BGP_IPV4, ANNOUNCE, &unnumbered, BGP_MESSAGE_MAX, 802},
     {"IPv6", BGP_IPV6, ANNOUNCE, &ebgp, BGP_MESSAGE_MAX, 236},
-    {"IPv6, extended", BGP_IPV6, ANNOUNCE, &ebgp, BGP_EXTENDED_MAX, 3851},
     {"IPv4, withdrawn", BGP_IPV4, WITHDRAW, NULL, BGP_MESSAGE_MAX, 814},
     {"IPv4, withdrawn, MP_UNREACH_NLRI", BGP_IPV4, WITHDRAW_MP, NULL, BGP_MESSAGE_MAX, 813},
     {"IPv6, withdrawn", BGP_IPV6, WITHDRAW_MP, NULL, BGP_MESSAGE_MAX, 239},
@@ -348,7 +346,7 @@ static void check(const uint8_t *bytes, size_t len, size_t row, size_t count)
     bool announce = packed[row].how == ANNOUNCE;
     enum bgp_family f = packed[row].family;
 
-    if (!bgp_header_read(&h, bytes, packed[row].max > BGP_MESSAGE_MAX, &e) || h.len != len)
+    if (!bgp_header_read(&h, bytes, &e) || h.len != len)
         fail_msg("%s, %zu: header", packed[row].name, count);
     if (bgp_update_check(&sum, bytes + BGP_HEADER_LEN, len - BGP_HEADER_LEN, true, false, &e) !=
         BGP_UPDATE_GOOD)
@@ -360,7 +358,7 @@ static void check(const uint8_t *bytes, size_t len, size_t row, size_t count)
 
 static void fills_messages(void **state)
 {
-    CLEANUP(xfreep) uint8_t *bytes = xmalloc(BGP_EXTENDED_MAX);
+    CLEANUP(xfreep) uint8_t *bytes = xmalloc(BGP_MESSAGE_MAX);
 
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(packed); i++) {

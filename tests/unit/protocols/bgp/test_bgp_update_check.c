@@ -106,7 +106,7 @@ static void takes_those_of_others(void **state)
         struct bgp_header h;
         struct bgp_error e;
 
-        if (!bgp_header_read(&h, bytes, false, &e) || h.type != BGP_UPDATE || h.len != len)
+        if (!bgp_header_read(&h, bytes, &e) || h.type != BGP_UPDATE || h.len != len)
             fail_msg("%s: header", captured[i].name);
         check(captured[i].name, bytes + BGP_HEADER_LEN, len - BGP_HEADER_LEN, EBGP,
               captured[i].want);

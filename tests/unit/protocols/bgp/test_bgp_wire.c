@@ -24,34 +24,31 @@ static void add_error(struct text *t, const struct bgp_error *e)
 
 static const struct {
     const char *name, *bytes;
-    bool extended;
     const char *want; /* type and length, or the error */
 } headers[] = {
-    {"OPEN, the shortest", MARKER "001d 01", false, "type 1 len 29"},
-    {"OPEN, one byte less", MARKER "001c 01", false, "1/2 001c"},
-    {"OPEN, the longest", MARKER "1000 01", true, "type 1 len 4096"},
-    {"OPEN is never extended", MARKER "1001 01", true, "1/2 1001"},
-    {"UPDATE, the shortest", MARKER "0017 02", false, "type 2 len 23"},
-    {"UPDATE, one byte less", MARKER "0016 02", false, "1/2 0016"},
-    {"UPDATE, the longest", MARKER "1000 02", false, "type 2 len 4096"},
-    {"UPDATE, one byte more", MARKER "1001 02", false, "1/2 1001"},
-    {"UPDATE, extended", MARKER "ffff 02", true, "type 2 len 65535"},
-    {"NOTIFICATION, the shortest", MARKER "0015 03", false, "type 3 len 21"},
-    {"NOTIFICATION, one byte less", MARKER "0014 03", false, "1/2 0014"},
-    {"NOTIFICATION, extended", MARKER "1001 03", true, "type 3 len 4097"},
-    {"KEEPALIVE", MARKER "0013 04", false, "type 4 len 19"},
-    {"KEEPALIVE with a body", MARKER "0014 04", false, "1/2 0014"},
-    {"KEEPALIVE with a body, extended", MARKER "0014 04", true, "1/2 0014"},
-    {"ROUTE-REFRESH", MARKER "0017 05", false, "type 5 len 23"},
-    {"ROUTE-REFRESH, shorter", MARKER "0016 05", false, "1/2 0016"},
-    {"ROUTE-REFRESH, longer", MARKER "0018 05", true, "type 5 len 24"},
-    {"shorter than a header", MARKER "0012 04", false, "1/2 0012"},
-    {"no length", MARKER "0000 02", true, "1/2 0000"},
-    {"no such type", MARKER "0013 06", false, "1/3 06"},
-    {"type 0", MARKER "0013 00", false, "1/3 00"},
-    {"no such type, too long", MARKER "1001 09", false, "1/2 1001"},
-    {"marker, first byte", "feffffffffffffffffffffffffffffff 0013 04", false, "1/1 "},
-    {"marker, last byte", "ffffffffffffffffffffffffffffff00 0013 04", false, "1/1 "},
+    {"OPEN, the shortest", MARKER "001d 01", "type 1 len 29"},
+    {"OPEN, one byte less", MARKER "001c 01", "1/2 001c"},
+    {"OPEN, the longest", MARKER "1000 01", "type 1 len 4096"},
+    {"OPEN, one byte more", MARKER "1001 01", "1/2 1001"},
+    {"UPDATE, the shortest", MARKER "0017 02", "type 2 len 23"},
+    {"UPDATE, one byte less", MARKER "0016 02", "1/2 0016"},
+    {"UPDATE, the longest", MARKER "1000 02", "type 2 len 4096"},
+    {"UPDATE, one byte more", MARKER "1001 02", "1/2 1001"},
+    {"NOTIFICATION, the shortest", MARKER "0015 03", "type 3 len 21"},
+    {"NOTIFICATION, one byte less", MARKER "0014 03", "1/2 0014"},
+    {"NOTIFICATION, too long", MARKER "1001 03", "1/2 1001"},
+    {"KEEPALIVE", MARKER "0013 04", "type 4 len 19"},
+    {"KEEPALIVE with a body", MARKER "0014 04", "1/2 0014"},
+    {"ROUTE-REFRESH", MARKER "0017 05", "type 5 len 23"},
+    {"ROUTE-REFRESH, shorter", MARKER "0016 05", "1/2 0016"},
+    {"ROUTE-REFRESH, longer", MARKER "0018 05", "1/2 0018"},
+    {"shorter than a header", MARKER "0012 04", "1/2 0012"},
+    {"no length", MARKER "0000 02", "1/2 0000"},
+    {"no such type", MARKER "0013 06", "1/3 06"},
+    {"type 0", MARKER "0013 00", "1/3 00"},
+    {"no such type, too long", MARKER "1001 09", "1/2 1001"},
+    {"marker, first byte", "feffffffffffffffffffffffffffffff 0013 04", "1/1 "},
+    {"marker, last byte", "ffffffffffffffffffffffffffffff00 0013 04", "1/1 "},
 };
 
 static void reads_headers(void **state)
@@ -64,7 +61,7 @@ static void reads_headers(void **state)
         struct bgp_error e;
 
         assert_int_equal(unhex(bytes, sizeof(bytes), headers[i].bytes), BGP_HEADER_LEN);
-        if (bgp_header_read(&h, bytes, headers[i].extended, &e))
+        if (bgp_header_read(&h, bytes, &e))
             text_printf(&got, "type %d len %u", h.type, h.len);
         else
             add_error(&got, &e);
@@ -102,71 +99,19 @@ static void writes_keepalive(void **state)
     assert_true(is_hex(bytes, w.len, MARKER "0013 04" MARKER "0013 04"));
 }
 
-static const struct {
-    const char *name;
-    enum bgp_family family;
-    enum bgp_refresh_kind kind;
-    const char *bytes;
-} refreshes[] = {
-    {"IPv4", BGP_IPV4, BGP_REFRESH_REQUEST, MARKER "0017 05 0001 00 01"},
-    {"IPv6, begin", BGP_IPV6, BGP_REFRESH_BEGIN, MARKER "0017 05 0002 01 01"},
-    {"IPv6, end", BGP_IPV6, BGP_REFRESH_END, MARKER "0017 05 0002 02 01"},
-};
-
-static void refreshes_round(void **state)
+static void reads_refreshes(void **state)
 {
-    (void)state;
-    for (size_t i = 0; i < ARRAY_SIZE(refreshes); i++) {
-        uint8_t bytes[64];
-        struct wr w = wr_to(bytes, sizeof(bytes));
-        struct bgp_refresh m;
-        struct bgp_error e;
+    static const char *const ignored[] = {"0001 00 02", "0019 00 01", "0001 01 01", "0001 03 01"};
+    enum bgp_family family = BGP_IPV4;
+    uint8_t bytes[4];
 
-        bgp_refresh_write(&w, refreshes[i].family, refreshes[i].kind);
-        if (!is_hex(bytes, w.len, refreshes[i].bytes))
-            fail_msg("%s", refreshes[i].name);
-        if (!bgp_refresh_read(&m, bytes + BGP_HEADER_LEN, w.len - BGP_HEADER_LEN, &e) || !m.known ||
-            m.family != refreshes[i].family || m.kind != refreshes[i].kind)
-            fail_msg("%s: read as something else", refreshes[i].name);
+    (void)state;
+    assert_true(bgp_refresh_read(&family, bytes, unhex(bytes, sizeof(bytes), "0002 00 01")));
+    assert_int_equal(family, BGP_IPV6);
+    for (size_t i = 0; i < ARRAY_SIZE(ignored); i++) {
+        if (bgp_refresh_read(&family, bytes, unhex(bytes, sizeof(bytes), ignored[i])))
+            fail_msg("%s is a request", ignored[i]);
     }
-}
-
-static const char *const unknown_bodies[] = {"0001 00 02", "0019 00 01", "0001 03 01"};
-
-static void unknown_refreshes(void **state)
-{
-    (void)state;
-    for (size_t i = 0; i < ARRAY_SIZE(unknown_bodies); i++) {
-        uint8_t bytes[4];
-        size_t len = unhex(bytes, sizeof(bytes), unknown_bodies[i]);
-        struct bgp_refresh m;
-        struct bgp_error e;
-
-        if (!bgp_refresh_read(&m, bytes, len, &e) || m.known)
-            fail_msg("%s is known", unknown_bodies[i]);
-    }
-}
-
-/* RFC 7313 section 5: the answer has the message as data, here cut to its size. */
-static void refreshes_of_another_length(void **state)
-{
-    uint8_t bytes[300] = {0, 1, 1, 1}, want[64];
-    size_t len = unhex(want, sizeof(want), MARKER "0018 05 0001 01 01 00");
-    struct bgp_refresh m;
-    struct bgp_error e;
-
-    (void)state;
-    assert_false(bgp_refresh_read(&m, bytes, 5, &e));
-    assert_int_equal(e.code, BGP_ERR_REFRESH);
-    assert_int_equal(e.subcode, 1);
-    assert_int_equal(e.data_len, len);
-    assert_memory_equal(e.data, want, len);
-    assert_false(bgp_refresh_read(&m, bytes, sizeof(bytes), &e));
-    assert_int_equal(e.data_len, BGP_ERROR_DATA_MAX);
-    bytes[2] = 0; /* a request: RFC 7313 does not apply */
-    assert_false(bgp_refresh_read(&m, bytes, 5, &e));
-    assert_int_equal(e.code, BGP_ERR_HEADER);
-    assert_int_equal(e.subcode, 2);
 }
 
 static void notification_round(void **state)
@@ -298,8 +243,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(reads_headers),      cmocka_unit_test(families),
-        cmocka_unit_test(writes_keepalive),   cmocka_unit_test(refreshes_round),
-        cmocka_unit_test(unknown_refreshes),  cmocka_unit_test(refreshes_of_another_length),
+        cmocka_unit_test(writes_keepalive),   cmocka_unit_test(reads_refreshes),
         cmocka_unit_test(notification_round), cmocka_unit_test(long_notification_is_cut),
         cmocka_unit_test(writes_ceases),      cmocka_unit_test(text_is_cut_at_a_character),
         cmocka_unit_test(prints_errors),

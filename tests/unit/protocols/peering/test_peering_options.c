@@ -240,15 +240,10 @@ static void test_options(void **state)
     }
 }
 
-/* The capability for the name of the node takes 64 bytes. */
 static void test_place(void **state)
 {
-    static const char name[] = "a-name-that-is-longer-than-the-64-bytes-of-a-label-which-the-"
-                               "capability-takes";
     struct world *w = *state;
-    const struct bgp_fsm_options *o;
 
-    bench_restart(&w->b, &(struct peering_options){.node = name});
     fake_interface_del("eth7");
     fake_interface_put("eth7", ETH7, "198.18.7.3/31");
     make_unnumbered(w->peer);
@@ -257,9 +252,6 @@ static void test_place(void **state)
     /* With a /31 network the peer has an address, and the session both families. */
     assert_string_equal(bench_options(&w->b, "tor"),
                         "198.18.7.2 64512>64500 ttl 64 90/30 v4 v6 id 192.0.2.16");
-    o = bench_view(&w->b, "tor").bgp.options;
-    assert_int_equal(strlen(o->hostname), 64);
-    assert_memory_equal(o->hostname, name, 64);
 }
 
 static struct bfd_params bfd_params_of(struct world *w, const struct bfd *profile)
