@@ -184,6 +184,9 @@ static json_t *build_pool(int index, const json_t *settings)
                             json_pack("[o, o]",
                                       json_sprintf("198.18.%d.1-198.18.%d.%s", net, net, size),
                                       json_sprintf("2001:db8::%d:1-2001:db8::%d:3", net6, net6)));
+        if (has(settings, "only"))
+            json_array_remove(json_object_get(spec, "addresses"),
+                              str_eq(setting(settings, "only", ""), "4") ? 1 : 0);
     }
     if (has(settings, "namespace"))
         json_object_set_new(spec, "serviceAllocation",

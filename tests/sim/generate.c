@@ -443,7 +443,7 @@ static const struct choice {
     {POOL, SERVICE, 4, .pattern = "apply p$P size=<3|4|5>"},
     {POOL, SERVICE, 3, .pattern = "apply p$P <manual=1|manual=|namespace=shop|namespace=>"},
     {POOL, SERVICE, 1, .pattern = "apply p$P steellb.io/in-use=<hold|ignore|>"},
-    {POOL, FAMILIES, 3, .pattern = "apply p$P moved=<1|1|>"},
+    {POOL, FAMILIES, 3, .pattern = "apply p$P <moved=1|moved=1|moved=|only=4|only=6|only=>"},
     {POOL, SERVICE, 2, .pattern = "delete p$P", .undo = "apply p$="},
     {RESERVE, SERVICE, 6, .pattern = "apply p$P steellb.io/reserve=<$R|$R|$R|>"},
     {KEEP, SERVICE, 2, .pattern = "apply p$P steellb.io/keep=<1h|1h|20s|>"},

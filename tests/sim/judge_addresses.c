@@ -207,6 +207,45 @@ static void check_other_family(int service, const struct service_facts *was)
                      ip_format(ipv4_of(was)).s, ip_format(ipv4_of(now)).s);
 }
 
+/* Whether no pool has tied a Service to itself since the last rest. */
+static bool are_pools_plain(void)
+{
+    for (size_t v = 0; v < state.count * POOLS; v++) {
+        const struct pool_facts *p = &state.versions[v / POOLS].pools[v % POOLS];
+
+        if (p->object != NULL && (p->keep != 0 || p->reservation_count > 0 ||
+                                  json_at(p->object->json, "spec.serviceAllocation") != NULL))
+            return false;
+    }
+    return true;
+}
+
+static bool has_unused_pair(int pool)
+{
+    const struct pool_facts *p = &facts()->pools[pool];
+    unsigned used = state.edited_pools;
+
+    for (size_t v = 0; v < state.count * SERVICES; v++)
+        used |= pools_of(&state.versions[v / SERVICES].services[v % SERVICES]);
+    return p->object != NULL && p->range_count == 2 && (used & 1U << pool) == 0 &&
+           json_is_true(json_at(p->object->json, "spec.autoAssign"));
+}
+
+/* A Service whose pool loses a family moves to a pool that has both. */
+static void check_both_families(int service, const struct service_facts *was)
+{
+    const struct service_facts *now = &facts()->services[service];
+
+    if (was->ip_count != 2 || now->ip_count != 1 || now->wanted != 1 || !are_pools_plain() ||
+        json_annotation(now->object->json, "metallb.io/" ANNOTATION_POOL) != NULL)
+        return;
+    for (int pool = 0; pool < POOLS; pool++) {
+        if (has_unused_pair(pool))
+            verdict_fail("A2-split", "s%d has only %s, although p%d has both families", service,
+                         ip_format(now->ips[0]).s, pool);
+    }
+}
+
 static void check_kept_by(int service, const struct service_facts *was)
 {
     const struct service_facts *now = &facts()->services[service];
@@ -218,6 +257,7 @@ static void check_kept_by(int service, const struct service_facts *was)
         is_later_of_two(service, was))
         return;
     check_other_family(service, was);
+    check_both_families(service, was);
     from = pools_of(was);
     to = pools_of(now);
     if (from == 0 || (state.edited_pools & (from | to | requested_pools(now))) != 0)

@@ -17,7 +17,8 @@
  *   C10  holds nothing by now: allocate
  *
  * Unlike in MetalLB, C7 and C8a release only the address that is no longer valid, and C9 replaces
- * it. RequireDualStack gives up the other address only if its pool has no replacement.
+ * it. If its pool has no replacement, RequireDualStack gives up the other address too.
+ * PreferDualStack does so only for a pair from another pool.
  *
  * A Service with several addresses takes the steps once for each part (ipam_parts.c). All parts
  * take those up to C8 before any of them gets a new address.
@@ -234,6 +235,22 @@ static bool wants_second(const struct run *r)
            r->claim.ip_count == 0;
 }
 
+/* Only a Service that has just lost one of two addresses moves. One that never had both keeps its
+ * address. So does one whose pool waits for its prefix. */
+static bool move_to_pair(struct run *r)
+{
+    const struct pool *p = &r->m->cfg->pools[holder_find(r->m, r->claim.key)->pool];
+    const bool awaits_prefix = !str_empty(p->follows.interface) && p->follows.now.len == 0;
+    const struct holder *h;
+
+    if (r->held.count < 2 || awaits_prefix ||
+        !claim_pair_elsewhere(r->m, &r->claim, r->ips[0], r->a))
+        return false;
+    h = holder_find(r->m, r->claim.key);
+    event_addrs(r, emit(r, IPAM_EVENT_ALLOCATED, &(struct ipam_reason){0}), h->ips, h->ip_count);
+    return true;
+}
+
 static void add_second(struct run *r)
 {
     const struct ipam_reason none = {0};
@@ -243,7 +260,7 @@ static void add_second(struct run *r)
     if (claim_second_family(r->m, &r->claim, r->ips[0], r->a, &why) != IPAM_OK) {
         if (r->claim.policy == POLICY_REQUIRE)
             clear(r);
-        else
+        else if (!move_to_pair(r))
             emit(r, IPAM_EVENT_ADDITIONAL_FAILED, &why);
         return;
     }

@@ -311,6 +311,9 @@ bool claim_reserved(struct ipam *m, const struct claim *c, struct arena *a);
 /* Adds an address of the other family from the pool of `held`, the Service's only address. */
 NODISCARD enum ipam_code claim_second_family(struct ipam *m, const struct claim *c, struct ip held,
                                              struct arena *a, struct ipam_reason *why);
+/* Replaces `held`, the Service's only address, by a pair from another pool. Changes nothing and
+ * returns false if no pool has a pair, or if the Service is tied to that address or its pool. */
+bool claim_pair_elsewhere(struct ipam *m, const struct claim *c, struct ip held, struct arena *a);
 
 /* ipam_reserve.c */
 void reserves_set_snapshot(struct ipam *m); /* after the spans were set */

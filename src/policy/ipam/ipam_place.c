@@ -480,24 +480,31 @@ static struct found search_reserved(const struct ipam *m, struct claim *c, enum 
     return f;
 }
 
+/* The reserved addresses, and others of their pool for a family that has none. */
+static struct found search_around_reserved(const struct ipam *m, struct claim *c, struct arena *a)
+{
+    struct found f = search_reserved(m, c, c->families, a), more;
+
+    if (!has_any(f))
+        return f;
+    more = search_pool(m, (size_t)ipam_pool_index(m, has(f.v4) ? f.v4 : f.v6), c, c->families);
+    f.v4 = has(f.v4) ? f.v4 : more.v4;
+    f.v6 = has(f.v6) ? f.v6 : more.v6;
+    return f;
+}
+
 bool claim_reserved(struct ipam *m, const struct claim *c, struct arena *a)
 {
     struct claim in_pool = *c;
     struct ip ips[IPAM_MAX_ADDRS];
-    struct found f, more;
     struct ipam_reason why;
+    struct found f;
     size_t count;
 
     if (m->reserves.listed_count == 0 && m->reserves.kept.count == 0)
         return false;
     claim_resolve(m, &in_pool);
-    f = search_reserved(m, &in_pool, c->families, a);
-    if (!has_any(f))
-        return false;
-    more =
-        search_pool(m, (size_t)ipam_pool_index(m, has(f.v4) ? f.v4 : f.v6), &in_pool, c->families);
-    f.v4 = has(f.v4) ? f.v4 : more.v4;
-    f.v6 = has(f.v6) ? f.v6 : more.v6;
+    f = search_around_reserved(m, &in_pool, a);
     count = select_ips(ips, c, f);
     return count > 0 && claim_assign(m, &in_pool, ips, count, a, &why) == IPAM_OK;
 }
@@ -523,6 +530,27 @@ enum ipam_code claim_second_family(struct ipam *m, const struct claim *c, struct
         return ipam_refuse(why, why_missing(lacks(m, pool, c, missing), held, a));
     pair[1] = missing == IP_V4 ? f.v4 : f.v6;
     return claim_assign(m, &in_pool, pair, 2, a, why);
+}
+
+bool claim_pair_elsewhere(struct ipam *m, const struct claim *c, struct ip held, struct arena *a)
+{
+    struct claim anew = *c, reserved;
+    struct ip pair[IPAM_MAX_ADDRS];
+    struct ipam_reason why;
+    const char *other;
+    struct found f;
+
+    if (!str_empty(c->pool) || reserve_listed(m, held, c->owner, &other) == LISTED_FOR_IT)
+        return false;
+    claim_resolve(m, &anew);
+    reserved = anew;
+    f = search_around_reserved(m, &reserved, a);
+    if (is_enough(c, f))
+        anew = reserved;
+    else
+        f = search_all(m, &anew);
+    return is_enough(c, f) &&
+           claim_assign(m, &anew, pair, select_ips(pair, c, f), a, &why) == IPAM_OK;
 }
 
 /* --- the steps alone, for tests --- */
