@@ -132,6 +132,7 @@ foreach name, deps : {
   'bgp/bgp_fsm_pair': [bgp],
   'bgp/bgp_linger': [fake_clock, bgp_loopback],
   'bgp/bgp_next_hop': [bgp],
+  'bgp/bgp_offer_fsm': [bgp_fsm_script],
   'bgp/bgp_open': [bgp],
   'bgp/bgp_rib': [rib_message],
   'bgp/bgp_session': [bgp_loopback],

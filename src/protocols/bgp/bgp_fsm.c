@@ -228,6 +228,8 @@ static void send_open(struct bgp_fsm *f, enum bgp_side c, struct mono now)
     struct bgp_item *i = add_item(f, BGP_DO_SEND, c);
     struct wr w = wr_to(i->bytes, sizeof(i->bytes));
 
+    if (f->conns[c].is_plain)
+        bgp_agree_make_plain(&open.caps);
     bgp_open_write(&w, &open);
     assert(!w.bad);
     i->action.len = w.len;
@@ -356,6 +358,7 @@ static void end_session(struct bgp_fsm *f, struct mono now, enum bgp_side c,
 {
     bgp_fsm_add_action(f, BGP_DO_DOWN, c)->error = sent != NULL ? *sent : (struct bgp_error){0};
     f->counts.prefixes_received = 0;
+    f->offer = (struct bgp_offer){0};
     if (mono_sub(now, f->established) >= BGP_STABLE_S * NS_PER_SEC)
         f->idle_s = BGP_RETRY_FIRST_S;
     f->retry_s = BGP_RETRY_FIRST_S;
@@ -511,6 +514,7 @@ void bgp_fsm_lost(struct bgp_fsm *f, struct mono now, enum bgp_side c, int error
     if (from == BGP_PHASE_NONE)
         return;
     bgp_fsm_set_errno(f, c, error);
+    bgp_fsm_note_refusal(f, now, c, NULL);
     if (from == BGP_PHASE_DIALING && is_unreachable_error(error))
         note_absent_peer(f, now);
     clear_conn(f, now, c, NULL);
@@ -526,6 +530,7 @@ static void enter_open_sent(struct bgp_fsm *f, struct mono now, enum bgp_side c)
 
     *conn = (struct bgp_fsm_conn){
         .phase = BGP_PHASE_OPEN_SENT, .since = now, .graceful = f->options.graceful};
+    conn->is_plain = f->offer.is_plain;
     bgp_fsm_start_hold(conn, now);
     send_open(f, c, now);
 }

@@ -137,6 +137,7 @@ bool bgp_fsm_next(struct bgp_fsm *f, struct bgp_action *ret);
 /* What the OPENs of the session agreed on. */
 struct bgp_agreement {
     bool ibgp, as4, v4_over_v6;
+    bool is_plain;     /* the peer has refused our optional capabilities */
     bool keeps_routes; /* the peer does, when we restart: both OPENs had graceful restart */
     bool family[BGP_FAMILIES];
     uint16_t hold_s, keepalive_s;

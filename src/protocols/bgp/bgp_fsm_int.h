@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include "bgp/bgp_offer_fsm.h"
 #include "bgp/bgp_open.h"
 
 /* RFC 4271 sections 8 and 10, RFC 9687. */
@@ -49,6 +50,7 @@ struct bgp_fsm_conn {
     struct mono withheld;        /* our KEEPALIVE is withheld until then (collision); else unset */
     bool confirmed;              /* the peer's KEEPALIVE arrived meanwhile */
     bool graceful;               /* our OPEN listed the families in capability 64 */
+    bool is_plain;               /* our OPEN was (bgp_offer_fsm.h) */
     struct bgp_agreement agreed; /* from OpenConfirm on */
 };
 
@@ -75,6 +77,8 @@ struct bgp_fsm {
     struct mono takeover_until;   /* BGP_TAKEOVER_S after the start; unset after a session */
     struct mono restarting_until; /* our OPENs have the R bit until then; unset: no longer */
 
+    struct bgp_offer offer;
+
     struct bgp_fsm_counts counts;
     struct text last_error;
     enum bgp_why why; /* of last_error; BGP_WHY_OTHER once a session is established */
@@ -98,6 +102,10 @@ void bgp_fsm_conn_ended(struct bgp_fsm *f, struct mono now, enum bgp_side c, enu
 void bgp_fsm_fail(struct bgp_fsm *f, struct mono now, enum bgp_side c, const struct bgp_error *e,
                   const char *text);
 
+/* Call it before a connection is cleared that the peer has ended: with the NOTIFICATION, or NULL.
+ */
+void bgp_fsm_note_refusal(struct bgp_fsm *f, struct mono now, enum bgp_side c,
+                          const struct bgp_error *e);
 void bgp_fsm_got_open(struct bgp_fsm *f, struct mono now, enum bgp_side c,
                       const struct bgp_agreement *a);
 void bgp_fsm_got_keepalive(struct bgp_fsm *f, struct mono now, enum bgp_side c);

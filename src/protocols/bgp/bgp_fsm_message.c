@@ -16,9 +16,35 @@ static void unexpected(struct bgp_fsm *f, struct mono now, enum bgp_side c, enum
     bgp_fsm_fail(f, now, c, &e, NULL);
 }
 
+void bgp_fsm_note_refusal(struct bgp_fsm *f, struct mono now, enum bgp_side c,
+                          const struct bgp_error *e)
+{
+    const struct bgp_fsm_conn *conn = &f->conns[c];
+    /* A plain OPEN would make the router drop the routes that graceful restart keeps. */
+    const bool may_guess = !f->options.graceful && !f->options.v4_over_v6;
+
+    if (conn->phase < BGP_PHASE_OPEN_SENT || f->state == BGP_STATE_ESTABLISHED)
+        return;
+    if (e != NULL && bgp_offer_is_refusal(e))
+        bgp_offer_on_refusal(&f->offer, conn->is_plain);
+    else if (e == NULL && (may_guess || conn->is_plain))
+        bgp_offer_on_close(&f->offer, now, conn->is_plain);
+}
+
+/* The cease keeps routers from counting this as an error. */
+static void offer_again(struct bgp_fsm *f, struct mono now, enum bgp_side c)
+{
+    const struct bgp_error e = bgp_error_of(BGP_ERR_CEASE, BGP_CEASE_CHANGED);
+
+    bgp_fsm_close(f, now, c, &e);
+    bgp_fsm_conn_ended(f, now, c, BGP_PHASE_OPEN_SENT, BGP_ENDED_BY_TCP);
+}
+
 static void on_open(struct bgp_fsm *f, struct mono now, enum bgp_side c, struct rd body)
 {
+    const bool is_plain = f->conns[c].is_plain;
     struct bgp_error refusal = {0};
+    struct bgp_capabilities theirs;
     struct bgp_agreement a;
     struct bgp_open open;
     struct rd r = body;
@@ -28,12 +54,19 @@ static void on_open(struct bgp_fsm *f, struct mono now, enum bgp_side c, struct 
         bgp_fsm_fail(f, now, c, &refusal, NULL);
         return;
     }
+    theirs = open.caps;
+    if (is_plain)
+        bgp_agree_make_plain(&open.caps);
     rd_skip(&r, 1); /* version */
     if (!bgp_agree(&a, &f->options, &open, rd_u16(&r), &refusal)) {
         bgp_fsm_fail(f, now, c, &refusal, refusal.why);
         return;
     }
-    bgp_fsm_got_open(f, now, c, &a);
+    a.is_plain = is_plain;
+    if (bgp_offer_on_open(&f->offer, now, is_plain, &theirs))
+        bgp_fsm_got_open(f, now, c, &a);
+    else
+        offer_again(f, now, c);
 }
 
 /* A collision or a rejection concerns this connection alone, and does not lead to refusing the
@@ -68,6 +101,7 @@ static void on_notification(struct bgp_fsm *f, struct mono now, enum bgp_side c,
     f->counts.notifications_received++;
     bgp_fsm_add_action(f, BGP_TELL_RECEIVED, c)->error = e;
     bgp_fsm_set_notification(f, c, is_refusal(&e) ? BGP_WHY_CLOSED : BGP_WHY_MESSAGE, "peer", &e);
+    bgp_fsm_note_refusal(f, now, c, &e);
     bgp_fsm_close(f, now, c, NULL);
     bgp_fsm_conn_ended(f, now, c, from, is_refusal(&e) ? BGP_ENDED_BY_TCP : BGP_ENDED_BY_ERROR);
 }

@@ -16,9 +16,7 @@ enum { VERSION = 4 };
 enum { PARAMETER_CAPABILITIES = 2, PARAMETERS_EXTENDED = 255 };
 
 enum {
-    OPEN_MALFORMED = 0, /* RFC 4271 6.2: a recognised parameter that is malformed */
     OPEN_BAD_VERSION = 1,
-    OPEN_UNKNOWN_PARAMETER = 4,
     OPEN_BAD_HOLD_TIME = 6,
 };
 
@@ -174,7 +172,7 @@ static bool read_multiprotocol(struct reading *in, struct rd r)
     rd_skip(&r, 1); /* reserved */
     safi = rd_u8(&r);
     if (!rd_done(&r))
-        return refuse(in, OPEN_MALFORMED);
+        return refuse(in, BGP_OPEN_MALFORMED);
     in->open.caps.multiprotocol = true;
     if (bgp_family_find(&f, afi, safi))
         in->open.caps.family[f] = true;
@@ -190,7 +188,7 @@ static bool read_extended_next_hop(struct reading *in, struct rd r)
             hop == bgp_family_afi(BGP_IPV6))
             in->open.caps.v4_over_v6 = true;
     }
-    return rd_done(&r) || refuse(in, OPEN_MALFORMED);
+    return rd_done(&r) || refuse(in, BGP_OPEN_MALFORMED);
 }
 
 /* RFC 4724 section 3: the last instance counts. */
@@ -215,7 +213,7 @@ static bool read_graceful(struct reading *in, struct rd r)
         c->graceful_family[f] = true;
         c->forwarding[f] = (flags & GRACEFUL_FORWARDING) != 0;
     }
-    return rd_done(&r) || refuse(in, OPEN_MALFORMED);
+    return rd_done(&r) || refuse(in, BGP_OPEN_MALFORMED);
 }
 
 static bool read_as4(struct reading *in, struct rd r)
@@ -224,7 +222,7 @@ static bool read_as4(struct reading *in, struct rd r)
     uint32_t asn = rd_u32(&r);
 
     if (!rd_done(&r))
-        return refuse(in, OPEN_MALFORMED);
+        return refuse(in, BGP_OPEN_MALFORMED);
     if (c->as4 && c->asn != asn)
         return refuse(in, BGP_OPEN_BAD_AS);
     c->as4 = true;
@@ -265,7 +263,7 @@ static bool read_capabilities(struct reading *in, struct rd r)
         if (!read_capability(in, code, value))
             return false;
     }
-    return rd_done(&r) || refuse(in, OPEN_MALFORMED);
+    return rd_done(&r) || refuse(in, BGP_OPEN_MALFORMED);
 }
 
 /*
@@ -293,11 +291,11 @@ static bool read_parameters(struct reading *in, struct rd *r)
         if (all.bad)
             break;
         if (type != PARAMETER_CAPABILITIES)
-            return refuse(in, OPEN_UNKNOWN_PARAMETER);
+            return refuse(in, BGP_OPEN_UNKNOWN_PARAMETER);
         if (!read_capabilities(in, value))
             return false;
     }
-    return (rd_done(&all) && rd_done(r)) || refuse(in, OPEN_MALFORMED);
+    return (rd_done(&all) && rd_done(r)) || refuse(in, BGP_OPEN_MALFORMED);
 }
 
 static bool refuse_version(struct reading *in)
@@ -337,8 +335,6 @@ bool bgp_open_read(struct bgp_open *ret, const uint8_t *body, size_t len, struct
 
 /* --- agreement --- */
 
-enum { OPEN_NO_CAPABILITY = 7 }; /* RFC 5492 section 5 */
-
 struct bgp_open bgp_agree_offer(const struct bgp_fsm_options *o, struct bgp_restart_bits bits)
 {
     struct bgp_open open = {
@@ -362,6 +358,16 @@ struct bgp_open bgp_agree_offer(const struct bgp_fsm_options *o, struct bgp_rest
         open.caps.forwarding[i] = open.caps.graceful_family[i] && bits.forwarding;
     }
     return open;
+}
+
+void bgp_agree_make_plain(struct bgp_capabilities *c)
+{
+    *c = (struct bgp_capabilities){
+        .family = {[BGP_IPV4] = c->family[BGP_IPV4], [BGP_IPV6] = c->family[BGP_IPV6]},
+        .multiprotocol = c->multiprotocol,
+        .as4 = c->as4,
+        .asn = c->asn,
+    };
 }
 
 bool bgp_agree_as_fits(const struct bgp_fsm_options *o, uint32_t asn)
@@ -443,7 +449,7 @@ static bool refuse_families(const bool ours[BGP_FAMILIES], const bool theirs[BGP
         [BGP_IPV4] = {1, 4, 0, 1, 0, 1},
         [BGP_IPV6] = {1, 4, 0, 2, 0, 1},
     };
-    struct bgp_error r = bgp_error_of(BGP_ERR_OPEN, OPEN_NO_CAPABILITY);
+    struct bgp_error r = bgp_error_of(BGP_ERR_OPEN, BGP_OPEN_NO_CAPABILITY);
     char we[16], they[16];
 
     for (unsigned i = 0; i < BGP_FAMILIES; i++) {

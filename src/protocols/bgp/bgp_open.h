@@ -9,6 +9,8 @@ struct bgp_restart_bits {
 };
 
 struct bgp_open bgp_agree_offer(const struct bgp_fsm_options *o, struct bgp_restart_bits bits);
+/* Removes all capabilities that a plain OPEN lacks (bgp_offer_fsm.h). */
+void bgp_agree_make_plain(struct bgp_capabilities *c);
 
 /* Checks the peer's OPEN against our options. `as_field`: its 2-byte AS, for the NOTIFICATION. */
 bool bgp_agree(struct bgp_agreement *ret, const struct bgp_fsm_options *o,
@@ -24,6 +26,6 @@ bool bgp_agree_is_ibgp(const struct bgp_fsm_options *o);
  * ID, or with the larger AS if the IDs are equal (RFC 4271 section 6.8, RFC 6286 section 2.3). */
 enum bgp_side bgp_agree_winner(const struct bgp_fsm_options *o, const struct bgp_agreement *a);
 
-/* Both OPENs had the N bit (ours always has): the peer keeps the routes after any NOTIFICATION but
+/* Both OPENs had the N bit: the peer keeps the routes after any NOTIFICATION but
  * a Hard Reset (RFC 8538 section 4). */
 bool bgp_agree_needs_hard_reset(const struct bgp_agreement *a);

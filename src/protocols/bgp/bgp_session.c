@@ -380,6 +380,10 @@ static void session_up(struct bgp_session *s, enum bgp_side on)
     s->v4_over_v6 = a->v4_over_v6;
     forget_dial_error(s);
     bgp_session_log_up(s);
+    if (a->is_plain)
+        log_warn("the peer refuses optional capabilities, so the session has no route refresh, "
+                 "graceful restart or IPv6 next hops for IPv4",
+                 F_PEER(s));
     bgp_rib_peer_up(s->engine->rib, s->id, s->carries);
     bgp_session_choose_next_hops(s, true);
     bgp_send_start(s);

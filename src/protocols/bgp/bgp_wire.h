@@ -53,7 +53,13 @@ enum {
     BGP_ERR_SEND_HOLD = 8,
 };
 
-enum { BGP_OPEN_BAD_AS = 2, BGP_OPEN_BAD_ID = 3 };
+enum {
+    BGP_OPEN_MALFORMED = 0, /* RFC 4271 6.2: a recognised parameter that is malformed */
+    BGP_OPEN_BAD_AS = 2,
+    BGP_OPEN_BAD_ID = 3,
+    BGP_OPEN_UNKNOWN_PARAMETER = 4,
+    BGP_OPEN_NO_CAPABILITY = 7, /* RFC 5492 section 5 */
+};
 
 enum {
     BGP_CEASE_PREFIXES = 1,
