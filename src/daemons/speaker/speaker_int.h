@@ -260,6 +260,7 @@ struct speaker {
     bool passed;                /* all Services were evaluated once */
     bool is_leaving;            /* the process is shutting down */
     struct kube_fetch *own_pod; /* speaker_leave.c; NULL: no request is pending */
+    struct mono own_pod_until;  /* the end of the wait for a reply */
     struct timer own_pod_due;
 
     struct speaker_config config;

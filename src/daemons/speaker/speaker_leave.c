@@ -4,13 +4,20 @@
  *
  * An upgrade deletes the Pod before the kubelet sends the signal. A shutdown does not, neither by
  * systemd nor by the kubelet. The API server may have stopped with the node, so a speaker that gets
- * no quick reply assumes a shutdown.
+ * no quick reply guesses that it is a shutdown, and begins the hand-off. But the server may only be
+ * slow, so the guess becomes final as late as the grace period allows.
  */
 #include "base/text.h"
 #include "kube/kube_api.h"
 #include "speaker/speaker_int.h"
 
-#define REPLY_NS (250 * NS_PER_MS)
+#define REPLY_NS (250 * NS_PER_MS) /* until the guess, and between requests to a busy server */
+/* Longer would be risky: a shutdown need not grant the whole grace period. */
+#define PATIENCE_NS (3250 * NS_PER_MS)
+/* What remains of the grace period after the guess has become final. No hand-off begins in the last
+ * 1.5 s, and the routers must have moved the traffic before that. */
+#define HANDOFF_RESERVE_NS (1750 * NS_PER_MS)
+#define EXIT_RESERVE_NS (500 * NS_PER_MS)
 
 enum {
     GRACE_USUAL_S = 5, /* that of our manifests */
@@ -30,7 +37,8 @@ static void decide(struct speaker *sp, bool may_shut_down)
 {
     timer_stop(&sp->own_pod_due);
     announcer_set_departure(sp->announcer,
-                            (struct departure){may_shut_down, is_out_of_service(sp)});
+                            (struct departure){.may_shut_down = may_shut_down,
+                                               .is_out_of_service = is_out_of_service(sp)});
 }
 
 static bool is_deleted(const struct kube_reply *reply)
@@ -48,14 +56,11 @@ static bool is_deleted(const struct kube_reply *reply)
 static void on_pod(void *arg, const struct kube_reply *reply)
 {
     struct speaker *sp = arg;
+    const bool is_busy = reply->code >= 0 && (reply->status == 429 || reply->status >= 500);
 
     sp->own_pod = NULL;
-    decide(sp, !is_deleted(reply));
-}
-
-static void on_no_reply(void *arg)
-{
-    decide(arg, true);
+    if (!is_busy)
+        decide(sp, !is_deleted(reply));
 }
 
 static void ask_for_pod(struct speaker *sp)
@@ -63,10 +68,26 @@ static void ask_for_pod(struct speaker *sp)
     CLEANUP(xfreep)
     char *path = kube_path(OBJ_POD, sp->cluster.namespace, sp->cluster.pod_name, NULL);
 
-    timer_init(&sp->own_pod_due, sp->base, LOOP_PRIORITY_USUAL, on_no_reply, sp);
-    timer_in(&sp->own_pod_due, REPLY_NS);
     sp->own_pod = kube_fetch_start(
         sp->cluster.client, &(struct kube_request){.method = "GET", .path = path}, on_pod, sp);
+}
+
+static void on_no_reply(void *arg)
+{
+    struct speaker *sp = arg;
+    const struct departure guess = {
+        .may_shut_down = true, .is_out_of_service = is_out_of_service(sp), .is_guess = true};
+    const bool matters = guess.is_out_of_service || announcer_relay(sp->announcer) != NULL;
+    const struct mono now = mono_now();
+
+    if (!matters || mono_is_due(sp->own_pod_until, now)) {
+        decide(sp, true);
+        return;
+    }
+    timer_at(&sp->own_pod_due, mono_earlier(mono_add(now, REPLY_NS), sp->own_pod_until));
+    if (sp->own_pod == NULL)
+        ask_for_pod(sp);
+    announcer_set_departure(sp->announcer, guess);
 }
 
 static int64_t grace_ns(const struct speaker *sp)
@@ -74,6 +95,18 @@ static int64_t grace_ns(const struct speaker *sp)
     const int64_t s = sp->cluster.has_grace ? sp->cluster.grace_s : GRACE_USUAL_S;
 
     return (s < GRACE_MIN_S ? GRACE_MIN_S : s < GRACE_MAX_S ? s : GRACE_MAX_S) * NS_PER_SEC;
+}
+
+static void begin_asking(struct speaker *sp)
+{
+    const int64_t spare_ns =
+        grace_ns(sp) -
+        (announcer_relay(sp->announcer) != NULL ? HANDOFF_RESERVE_NS : EXIT_RESERVE_NS);
+
+    sp->own_pod_until = mono_add(mono_now(), spare_ns < PATIENCE_NS ? spare_ns : PATIENCE_NS);
+    timer_init(&sp->own_pod_due, sp->base, LOOP_PRIORITY_USUAL, on_no_reply, sp);
+    timer_in(&sp->own_pod_due, REPLY_NS);
+    ask_for_pod(sp);
 }
 
 void speaker_leave(struct speaker *sp, bool restarts)
@@ -91,7 +124,7 @@ void speaker_leave(struct speaker *sp, bool restarts)
     else if (str_empty(sp->cluster.pod_uid))
         decide(sp, true);
     else
-        ask_for_pod(sp);
+        begin_asking(sp);
 }
 
 void speaker_leave_done(struct speaker *sp)

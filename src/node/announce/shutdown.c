@@ -38,17 +38,6 @@ static void end_when_given(struct shutdown *s)
         event_base_loopbreak(s->base);
 }
 
-void shutdown_set_departure(struct shutdown *s, struct departure d)
-{
-    s->departure = d;
-    s->has_departure = true;
-    /* Graceful restart would keep routes to a node that is off. */
-    if (d.may_shut_down && d.is_out_of_service)
-        s->parts.routes = BGP_SHUTDOWN_CEASE;
-    relay_set_draining(s->parts.relay, hands_off(s));
-    end_when_given(s);
-}
-
 static void end_addresses(struct shutdown *s)
 {
     s->addresses_given = true;
@@ -72,19 +61,64 @@ static void on_routes_given(void *arg)
     end_when_given(s);
 }
 
-/* With graceful restart, the routes outlive this process. Sending the traffic elsewhere is safe
- * even if the node stays up, as long as connections are forwarded. */
+/* With graceful restart, the routes outlive this process, and could lead to a node that is off.
+ * Sending the traffic elsewhere is safe even if the node stays up, as long as connections are
+ * forwarded. */
 static void end_routes(struct shutdown *s)
 {
-    if (s->parts.relay != NULL && relay_obstacle(s->parts.relay) == NULL &&
-        (!s->has_departure || s->departure.may_shut_down))
+    const struct departure d = s->departure;
+
+    if (s->are_routes_ending)
+        return;
+    s->are_routes_ending = true;
+    if (d.may_shut_down && s->parts.relay != NULL && relay_obstacle(s->parts.relay) == NULL)
         peering_set_last_resort(s->parts.peering, true);
-    peering_shutdown(s->parts.peering, s->parts.routes, "the speaker ends", on_routes_given, s);
+    peering_shutdown(s->parts.peering,
+                     d.may_shut_down && d.is_out_of_service ? BGP_SHUTDOWN_CEASE : s->parts.routes,
+                     "the speaker ends", on_routes_given, s);
 }
 
-static void on_routes_due(void *arg)
+struct sessions {
+    bool has_any, keeps_routes;
+};
+
+static void note_session(void *arg, const struct peering_peer_view *v)
 {
-    end_routes(arg);
+    struct sessions *found = arg;
+
+    if (v->bgp.agreement == NULL)
+        return;
+    found->has_any = true;
+    found->keeps_routes = found->keeps_routes || v->bgp.agreement->keeps_routes;
+}
+
+static struct sessions find_sessions(const struct shutdown *s)
+{
+    struct sessions found = {0};
+
+    peering_each_peer(s->parts.peering, note_session, &found);
+    return found;
+}
+
+/* The last message to a router cannot be corrected, so a guess is not enough for it. */
+static void end_routes_when_known(void *arg)
+{
+    struct shutdown *s = arg;
+    const bool is_known = s->has_departure ? !s->departure.is_guess : !s->expects_departure;
+
+    if (timer_is_pending(&s->routes_due))
+        return;
+    if (is_known || s->parts.routes == BGP_SHUTDOWN_CEASE || !find_sessions(s).keeps_routes)
+        end_routes(s);
+}
+
+void shutdown_set_departure(struct shutdown *s, struct departure d)
+{
+    s->departure = d;
+    s->has_departure = true;
+    relay_set_draining(s->parts.relay, hands_off(s));
+    end_routes_when_known(s);
+    end_when_given(s);
 }
 
 static void on_left(void *arg)
@@ -95,13 +129,6 @@ static void on_left(void *arg)
         end_addresses(s);
     else
         timer_in(&s->bound, LONGEST_NS);
-}
-
-static void find_session(void *arg, const struct peering_peer_view *v)
-{
-    bool *has_session = arg;
-
-    *has_session = *has_session || v->bgp.state == BGP_STATE_ESTABLISHED;
 }
 
 void shutdown_on_rival(struct shutdown *s, struct ip ip)
@@ -125,30 +152,24 @@ static void hand_on(struct membership *members, const struct history *history)
 
 void shutdown_begin(struct shutdown *s, struct event_base *base, const struct shutdown_parts *parts)
 {
-    bool has_session = false;
-
     if (s->is_leaving) {
         /* Both the kubelet and systemd can send a signal during one shutdown. */
         if (s->parts.relay != NULL && (!s->has_departure || hands_off(s)))
             return;
-        if (timer_is_pending(&s->routes_due)) {
-            timer_stop(&s->routes_due);
-            end_routes(s);
-        }
+        end_routes(s);
         event_base_loopbreak(base);
         return;
     }
     s->is_leaving = true;
     s->base = base;
     s->parts = *parts;
+    s->expects_departure = mono_before(mono_now(), parts->deadline);
     timer_init(&s->bound, base, LOOP_PRIORITY_USUAL, on_bound, s);
-    timer_init(&s->routes_due, base, LOOP_PRIORITY_USUAL, on_routes_due, s);
+    timer_init(&s->routes_due, base, LOOP_PRIORITY_USUAL, end_routes_when_known, s);
     relay_on_leave(parts->relay, parts->deadline);
-    peering_each_peer(parts->peering, find_session, &has_session);
-    if (has_session && parts->membership != NULL)
+    if (parts->membership != NULL && find_sessions(s).has_any)
         timer_in(&s->routes_due, ROUTES_WAIT_NS);
-    else
-        end_routes(s);
+    end_routes_when_known(s);
     if (parts->membership == NULL) {
         end_addresses(s);
         return;

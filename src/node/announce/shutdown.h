@@ -3,7 +3,7 @@
  * Shutdown without an outage: the speaker sends a leave message to the members, and answers for
  * each address until its next owner announces it, for at most a second. After 0.1 s, in which other
  * nodes can send their routes, it ends its BGP sessions. Peers with graceful restart keep the
- * routes until it is back.
+ * routes until it is back. With such peers, it first waits to learn whether the node shuts down.
  *
  * Unless it only restarts, it also hands off its connections (relay/handoff.h). That ends after the
  * traffic has moved, so that it includes the last connections that have entered here.
@@ -25,7 +25,9 @@ struct shutdown_parts {
     struct peering *peering;
     struct relay
         *relay; /* NULL: off. Otherwise, the loop ends only after shutdown_set_departure. */
-    struct mono deadline; /* the process will be killed then; only needed with `relay` */
+    /* The process will be killed then. If that is in the future, a departure that is not a guess
+     * must follow in time. */
+    struct mono deadline;
     enum bgp_shutdown routes;
     const struct history *history; /* its newest entries are sent to other members */
 };
@@ -34,9 +36,9 @@ struct shutdown {
     struct event_base *base; /* its loop ends when everything is handed over */
     struct shutdown_parts parts;
     bool is_leaving; /* the shutdown has begun: no new announcements */
-    bool addresses_given, routes_given;
+    bool addresses_given, are_routes_ending, routes_given;
     struct departure departure;
-    bool has_departure, is_finishing;
+    bool expects_departure, has_departure, is_finishing;
     struct timer bound, routes_due;
 };
 

@@ -135,6 +135,35 @@ static void the_second_signal_ends_it(void **state)
     assert_int_equal(n->b.ceases, 1); /* once */
 }
 
+/* Returns the number of routers that get a cease. */
+static unsigned leave_after_guess(struct node_under_test *n, struct departure truth)
+{
+    announcer_leave_by(n->a, mono_add(mono_now(), 5 * NS_PER_SEC));
+    bench_pass(&n->b, 250);
+    announcer_set_departure(
+        n->a,
+        (struct departure){.may_shut_down = true, .is_out_of_service = true, .is_guess = true});
+    bench_pass(&n->b, 2750);
+    assert_int_equal(fake_tcp.count, 2);
+    assert_false(n->b.has_ended);
+    announcer_set_departure(n->a, truth);
+    bench_pass(&n->b, 100);
+    assert_true(n->b.has_ended);
+    return n->b.ceases;
+}
+
+static void a_late_reply_keeps_the_routes(void **state)
+{
+    assert_int_equal(leave_after_guess(*state, (struct departure){.is_out_of_service = true}), 1);
+}
+
+static void a_late_reply_removes_those_of_a_cordoned_node(void **state)
+{
+    const struct departure d = {.may_shut_down = true, .is_out_of_service = true};
+
+    assert_int_equal(leave_after_guess(*state, d), 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,6 +171,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(addresses_end_last, drained, tear_down),
         cmocka_unit_test_setup_teardown(nobody_takes_over, alone, tear_down),
         cmocka_unit_test_setup_teardown(the_second_signal_ends_it, among_others, tear_down),
+        cmocka_unit_test_setup_teardown(a_late_reply_keeps_the_routes, among_others, tear_down),
+        cmocka_unit_test_setup_teardown(a_late_reply_removes_those_of_a_cordoned_node, alone,
+                                        tear_down),
     };
 
     log_set_silent();
