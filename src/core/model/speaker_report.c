@@ -162,6 +162,8 @@ char *speaker_report_encode(const struct speaker_report *r)
         add_strings(&t, "refuseIPv4", &r->refuse_v4);
     if (r->refuse_v6.count > 0)
         add_strings(&t, "refuseIPv6", &r->refuse_v6);
+    if (r->without_bfd.count > 0)
+        add_strings(&t, "withoutBFD", &r->without_bfd);
     if (r->session_down_count > 0)
         add_sessions(&t, r);
     if (r->resolved_count > 0)
@@ -258,6 +260,7 @@ static void decode_lists(struct speaker_report *r, const json_t *o, struct arena
     r->unreached = strings_of(o, "unreached", a);
     r->refuse_v4 = strings_of(o, "refuseIPv4", a);
     r->refuse_v6 = strings_of(o, "refuseIPv6", a);
+    r->without_bfd = strings_of(o, "withoutBFD", a);
     r->avoided = strings_of(o, "avoided", a);
     r->undiverted = strings_of(o, "undiverted", a);
     r->unsteered = strings_of(o, "unsteered", a);

@@ -12,7 +12,7 @@
  *      "awaitsPeer": true,
  *      "diversionObstacle": "...", "avoided": ["fir"], "undiverted": ["default/media"],
  *      "unsteered": ["default/mail"], "steeringObstacle": "...",
- *      "refuseIPv4": [], "refuseIPv6": ["tor"], "ipvs": false,
+ *      "refuseIPv4": [], "refuseIPv6": ["tor"], "withoutBFD": ["tor"], "ipvs": false,
  *      "resolved": [{"peer": "tor", "address": "192.0.2.1", "source": "192.0.2.11", "asn": 64512}],
  *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
  *                    "cause": "refused", "text": "...", "since": 1797861727}],
@@ -86,6 +86,7 @@ struct speaker_report {
     size_t resolved_count;
     /* The BGPPeers whose established session lacks a family that this node has offered. */
     struct string_list refuse_v4, refuse_v6;
+    struct string_list without_bfd; /* those whose BFD session has not followed it within 30 s */
     const struct finding *findings;
     size_t finding_count;
     const char *history; /* a JSON array, oldest first; NULL: none */

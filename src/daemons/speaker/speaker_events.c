@@ -115,6 +115,8 @@ static const char *reason_of(enum bgp_event event)
         return "notificationReceived";
     case BGP_PEER_NO_NEXT_HOP:
         return "noNextHop";
+    case BGP_PEER_NO_BFD:
+        return "bfdNotUp";
     case BGP_PEER_STATE:
     case BGP_PEER_UP:
     case BGP_PEER_DOWN:

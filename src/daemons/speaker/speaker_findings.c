@@ -28,7 +28,7 @@ struct collected {
     struct finding *findings; /* owned */
     size_t count, cap;
     struct string_list unreached, left;
-    struct string_list refuse_v4, refuse_v6;
+    struct string_list refuse_v4, refuse_v6, without_bfd;
     const struct session_errors *errors;
     struct session_down *sessions; /* owned */
     size_t session_count, session_cap;
@@ -122,6 +122,8 @@ static void add_session(void *arg, const struct peering_peer_view *v)
         add_name(&c->refuse_v4, v->bgp.name, c->arena);
     if (peering_peer_refuses(v, IP_V6))
         add_name(&c->refuse_v6, v->bgp.name, c->arena);
+    if (v->lacks_bfd)
+        add_name(&c->without_bfd, v->bgp.name, c->arena);
     if (v->peer_from != NULL || v->source_from != NULL || v->has_node_asn)
         add_resolved(c, &v->bgp);
     if (why == NULL)
@@ -244,6 +246,7 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
     peering_each_peer(announcer_peering(sp->announcer), add_session, c);
     r->refuse_v4 = c->refuse_v4;
     r->refuse_v6 = c->refuse_v6;
+    r->without_bfd = c->without_bfd;
     r->sessions_down = c->sessions;
     r->session_down_count = c->session_count;
     r->resolved = c->resolved;

@@ -46,6 +46,7 @@ enum bgp_event {
     BGP_PEER_SENT_ERROR,  /* sent a NOTIFICATION other than a cease, or a cease for BFD down */
     BGP_PEER_GOT_ERROR,   /* received a NOTIFICATION */
     BGP_PEER_NO_NEXT_HOP, /* no next hop for a family of the session: its routes are withheld */
+    BGP_PEER_NO_BFD,      /* BFD is configured, but does not come up; only peering.h reports it */
 };
 
 struct bgp_options {

@@ -2,6 +2,7 @@ lib_peering = static_library('peering',
   files(
     'choice_fsm.c',
     'peering.c',
+    'peering_bfd_watch.c',
     'peering_carrier.c',
     'peering_host.c',
     'peering_lender.c',

@@ -150,6 +150,7 @@ int peering_new(struct peering **ret, const struct peering_options *options, str
     peering_unnumbered_init(peering);
     returns_init(peering);
     parting_init(peering);
+    bfd_watch_init(peering);
     share_init(peering);
     peering->forwarding = !has_just_booted();
     code = routes_new(&peering->routes, options->base, on_routes, peering, err);
@@ -178,6 +179,7 @@ struct peering *peering_free(struct peering *peering)
     routes_free(peering->routes);
     peering_unnumbered_done(peering);
     timer_stop(&peering->settle);
+    timer_stop(&peering->bfd_watch);
     host_done(&peering->host);
     for (size_t i = 0; i < peering->id_count; i++)
         free(peering->ids[i].vrf);
@@ -281,6 +283,7 @@ static void view_peer(void *arg, const struct bgp_peer_view *bgp)
 
     if (p != NULL) {
         v.has_bfd = p->bfd != NULL && peering_peer_has_bfd(p) && bfd_view(p->bfd, &v.bfd);
+        v.lacks_bfd = p->lacks_bfd && bgp->state == BGP_STATE_ESTABLISHED;
         v.advice = resolve_advice(p, bgp);
         if (v.advice == NULL && v.bfd.state != BFD_UP && peering_peer_is_beyond_bfd(p))
             v.advice = "the peer is not on a connected network, so BFD needs ebgpMultiHop";

@@ -85,6 +85,7 @@ struct string_list peering_holder_peers(const struct peering *peering, const voi
 struct peering_peer_view {
     struct bgp_peer_view bgp;
     bool has_bfd;
+    bool lacks_bfd; /* BGP has been established for 30 s without the configured BFD */
     struct bfd_view bfd;
     const char *advice; /* a possible cause, to be shown with the last error; or NULL */
     const char *peer_from, *source_from; /* the annotations, or NULL */

@@ -81,6 +81,8 @@ struct peering_peer {
     struct bfd_user *bfd;    /* NULL: none */
     struct bfd_key bfd_key;
     struct bfd_params bfd_params;
+    struct mono bfd_due; /* when to report that BFD is not up; unset: nothing is missing */
+    bool lacks_bfd;      /* that was reported */
 };
 
 /* A network of one of our interfaces. */
@@ -167,6 +169,7 @@ struct peering {
     struct routes *routes;
     struct timer settle, retry;
     bool bfd_failed, ra_failed;
+    struct timer bfd_watch;
     void (*shutdown_done)(void *arg);
     void *shutdown_arg;
 
@@ -182,6 +185,11 @@ struct peering {
     struct parting parting;
     struct share share;
 };
+
+/* --- peering_bfd_watch.c --- */
+
+void bfd_watch_init(struct peering *peering);
+void bfd_watch_add(const struct peering_peer *p); /* it may have got BFD */
 
 /* --- peering_options.c: pure --- */
 

@@ -213,6 +213,7 @@ static void tell_engines(struct peering *peering, struct peering_peer *p)
 {
     tell_bgp(peering, p);
     tell_bfd(peering, p);
+    bfd_watch_add(p);
 }
 
 /*

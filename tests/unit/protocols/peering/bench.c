@@ -205,10 +205,13 @@ static void on_event(void *arg, enum bgp_event event, const char *peer, const ch
 {
     struct bench *b = arg;
 
-    if (event != BGP_PEER_UP && event != BGP_PEER_DOWN)
+    if (event != BGP_PEER_UP && event != BGP_PEER_DOWN && event != BGP_PEER_NO_BFD)
         return;
     part(&b->told, "; ");
-    text_printf(&b->told, event == BGP_PEER_UP ? "%s up" : "%s down: %s", peer, text);
+    if (event == BGP_PEER_NO_BFD)
+        text_printf(&b->told, "%s lacks BFD", peer);
+    else
+        text_printf(&b->told, event == BGP_PEER_UP ? "%s up" : "%s down: %s", peer, text);
 }
 
 static void on_holder(void *arg, void *holder)

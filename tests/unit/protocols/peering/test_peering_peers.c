@@ -469,6 +469,33 @@ static void test_bfd(void **state)
     assert_string_equal(bench_heard(&w->b), "198.18.0.2 admin down");
 }
 
+static void test_bfd_never_comes_up(void **state)
+{
+    struct world *w = *state;
+    struct peer *p = peer(w, "a", "198.18.0.2");
+
+    w->b.deaf = true;
+    expect_config(w, "a up");
+    expect_later(w, 40000, "");
+    p->bfd = &w->profile;
+    expect_config(w, "");
+    expect_later(w, 29000, "");
+    assert_false(bench_view(&w->b, "a").lacks_bfd);
+    expect_later(w, 4000, "a lacks BFD");
+    expect_later(w, 40000, ""); /* once */
+    assert_true(bench_view(&w->b, "a").lacks_bfd);
+    w->b.deaf = false;
+    expect_later(w, 40000, "");
+    assert_false(bench_view(&w->b, "a").lacks_bfd);
+    w->b.deaf = true;
+    expect_later(w, 10000, "a down: BFD session down; a up");
+    expect_later(w, 30000, "a lacks BFD");
+    p->bfd = NULL;
+    expect_config(w, "");
+    expect_later(w, 2000, "");
+    assert_false(bench_view(&w->b, "a").lacks_bfd);
+}
+
 /* The end of a stale BFD session would close the new BGP session and remove the routes that the
  * peer has kept, so the peer is not dialled before. */
 static void test_restart_waits_for_bfd(void **state)
@@ -701,6 +728,7 @@ int main(void)
         TEST(test_bfd_of_unnumbered),
         TEST(test_renamed),
         TEST(test_changed),
+        TEST(test_bfd_never_comes_up),
         TEST(test_restart_waits_for_bfd),
         TEST(test_shutdown),
         TEST(test_view),
