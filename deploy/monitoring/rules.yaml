@@ -78,6 +78,15 @@ spec:
             summary: 'The BGP session of {{ $labels.pod }} with {{ $labels.peer }} is down'
             description: '{{ $labels.pod }} has no BGP session with {{ $labels.peer }}; run "steellb status bgp" in that Pod for the reason.'
             message: '{{ $labels.pod }} has no BGP session with {{ $labels.peer }}; run "steellb status bgp" in that Pod for the reason.'
+        - alert: SteelLBBFDSessionDown
+          expr: metallb_bfd_session_up == 0 and metallb_bgp_session_up == 1
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            runbook_url: docs/alerts.md#steellbbfdsessiondown
+            summary: 'The BFD session of {{ $labels.pod }} with {{ $labels.peer }} is not up'
+            description: '{{ $labels.pod }} has BGP but no BFD with {{ $labels.peer }}, so that router would be slow to notice a failure of the node.'
         - alert: SteelLBAddressSilent
           # The last result counts for three minutes, because a speaker that has just restarted has none.
           expr: >-

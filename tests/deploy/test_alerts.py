@@ -30,6 +30,11 @@ def speaker(pod, **lost):
     return {f'steellb_speaker_lost{{pod="{pod}",peer="{peer}"}}': values for peer, values in {pod: "0x20", **lost}.items()}
 
 
+def session(bgp, bfd):
+    labels = '{pod="oak",peer="192.0.2.1",vrf="default"}'
+    return {"metallb_bgp_session_up" + labels: bgp, "metallb_bfd_session_up" + labels: bfd}
+
+
 # The series, with one sample per minute. Then the only alert that may fire, and the minutes in which it does.
 CASES = {
     "healthy": (probes("oak", "1x20") | unannounced("elm", "0x20") | speaker("oak") | speaker("elm"), None, ()),
@@ -47,6 +52,8 @@ CASES = {
     "one node is cut off": (speaker("oak", elm="1x20", fir="1x20") | speaker("elm", oak="1x20") | speaker("fir", oak="1x20"),
                             OAK_LOST, range(10, 20)),
     "Pod removed, and noticed at the next list": (speaker("elm", oak="1x8 stale"), None, ()),
+    "BFD comes up late": (session("1x20", "0x5 1x14"), 'alertname="SteelLBBFDSessionDown",peer="192.0.2.1"', range(1, 6)),
+    "BFD is down with BGP": (session("0x20", "0x20"), 'alertname="MetalLBBGPSessionDown",peer="192.0.2.1"', range(1, 20)),
     "beside MetalLB": (speaker("elm") | {'metallb_speaker_announced{pod="oak",service="shop/web"}': "1x20"}, None, ()),
 }
 

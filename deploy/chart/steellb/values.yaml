@@ -128,6 +128,11 @@ prometheus:
       enabled: true
       labels:
         severity: critical
+    # [steellb] Alert when a BGP session is established, but its BFD session is not up.
+    bfdSessionDown:
+      enabled: true
+      labels:
+        severity: warning
     # [steellb] Alert when an announced IP does not respond to probes from other nodes.
     addressSilent:
       enabled: true

@@ -90,6 +90,19 @@ spec:
             message: {{ `'{{ $labels.pod }} has no BGP session with {{ $labels.peer }}; run "steellb status bgp" in that Pod for the reason.'` }}
         {{- end }}
         {{- end }}
+        {{- with $rule.bfdSessionDown }}
+        {{- if .enabled }}
+        - alert: SteelLBBFDSessionDown
+          expr: metallb_bfd_session_up == 0 and metallb_bgp_session_up == 1
+          for: 1m
+          labels:
+            {{- include "steellb.strings" .labels | nindent 12 }}
+          annotations:
+            runbook_url: {{ printf "%s#steellbbfdsessiondown" $rule.runbookURL | quote }}
+            summary: {{ `'The BFD session of {{ $labels.pod }} with {{ $labels.peer }} is not up'` }}
+            description: {{ `'{{ $labels.pod }} has BGP but no BFD with {{ $labels.peer }}, so that router would be slow to notice a failure of the node.'` }}
+        {{- end }}
+        {{- end }}
         {{- with $rule.addressSilent }}
         {{- if .enabled }}
         - alert: SteelLBAddressSilent

@@ -93,6 +93,10 @@ exports:
           enabled: true
           labels:
             severity: critical
+        bfdSessionDown:
+          enabled: true
+          labels:
+            severity: warning
         addressSilent:
           enabled: true
           labels:
