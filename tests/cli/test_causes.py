@@ -322,6 +322,14 @@ def test_one_failed_hop_is_reported_once(cluster):
     assert cause["services"] == ["default/web", "default/wiki"]
 
 
+def test_status_names_a_peer_without_bfd(cluster):
+    cluster.api.put("bgppeers", bgp_peer("tor", "198.18.0.1"))
+    assert cluster.ask("status").status == 0
+    cluster.report(cluster.third, withoutBFD=["tor"])
+    result = cluster.ask("status")
+    assert result.status == 1 and f"BFD with peer tor is not up on {cluster.third}" in " ".join(result.out.split())
+
+
 def test_forwarding_that_fails_on_another_node(cluster):
     """An owner with a smaller MTU can forward to its peers, but they cannot forward to it."""
     reason = f"{cluster.owner} does not return test packets"

@@ -164,6 +164,19 @@ static void check_sessions(struct cluster_status *s, const struct plan *p)
     }
 }
 
+static void check_bfd(struct cluster_status *s, const struct plan *p, const struct peer *peer)
+{
+    struct string_list nodes = names_new(s->arena, p->reports.count);
+
+    for (size_t i = 0; i < p->reports.whole_count; i++) {
+        if (!p->reports.items[i].is_lost &&
+            string_list_has(&p->reports.items[i].report.without_bfd, peer->name))
+            nodes.items[nodes.count++] = p->reports.items[i].node;
+    }
+    if (nodes.count > 0)
+        problem_add(s, PROBLEM(s->arena, BFD_NOT_UP, peer->name, names_text(s, nodes)));
+}
+
 static void check_unapplied(struct cluster_status *s, const struct plan *p, const struct peer *peer)
 {
     struct string_list nodes = names_new(s->arena, p->cfg->nodes.count);
@@ -564,8 +577,10 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
     check_links(s, p);
     check_reachability(s, p);
     check_sessions(s, p);
-    for (size_t i = 0; p->cfg != NULL && i < p->cfg->peer_count; i++)
+    for (size_t i = 0; p->cfg != NULL && i < p->cfg->peer_count; i++) {
+        check_bfd(s, p, &p->cfg->peers[i]);
         check_unapplied(s, p, &p->cfg->peers[i]);
+    }
     note_drained(s, p);
     note_diversion(s, p);
     check_rights(s, p);
