@@ -559,7 +559,7 @@ def test_a_file_of_another_program_is_skipped_with_a_note(steellb, write, tmp_pa
     "kind: IPAddressPool\nmetadata: {name: home}\nspec: {addresses: [192.0.2.0/29]}\n",
     "apiVersion: v1\nmetadata: {name: web}\nspec: {type: LoadBalancer, ports: [{port: 80}]}\n",
     "apiVersion: v1\nkind: Service\nmetadata: {name: web}\nspec: {type: ClusterIP, type: LoadBalancer}\n",
-    DEPLOYMENT + "apiVersion: v1\nkind: Service\n",
+    DEPLOYMENT + "apiVersion: v1\nkind: Service\nspec: {type: LoadBalancer}\n",
 ])
 def test_a_mistake_in_an_object_that_is_read_is_not_skipped(steellb, tmp_path, text):
     (tmp_path / "object.yaml").write_text(text)
