@@ -369,6 +369,15 @@ def test_what_is_there_counts(steellb, write):
     assert services(plan)["default/web"] == (["192.0.2.0"], [None], [])
 
 
+@pytest.mark.parametrize("selectors", [[], [{"matchLabels": {"rack": "a"}}]], ids=["all nodes", "by label"])
+@pytest.mark.parametrize("make", [written, service])
+def test_the_nodes_of_endpoints_exist(steellb, write, make, selectors):
+    plan = plan_of(steellb, write, pool("home", "192.0.2.0/29"), l2(nodeSelectors=selectors), make("web", externalTrafficPolicy="Local"),
+                   endpoints("web", ready(node_name="oak")))
+    assert services(plan)["default/web"] == (["192.0.2.0"], ["oak"], [])
+    assert plan["assumed"][-1].startswith("the Nodes are oak, ")
+
+
 def test_no_selector_no_pods(steellb, write):
     plan = plan_of(steellb, write, *cluster("n1"), pool("home", "192.0.2.0/29"), l2(), written("web", selector=None))
     assert services(plan)["default/web"] == (["192.0.2.0"], [None], [])

@@ -376,6 +376,66 @@ static void assume_nodes_for_all(struct store *s, struct store *of, struct arena
     }
 }
 
+static bool has_endpoints_on_nodes(struct store *s)
+{
+    const struct object_list slices = store_list(s, OBJ_ENDPOINT_SLICE);
+
+    for (size_t i = 0; i < slices.count; i++) {
+        for (size_t k = 0; k < slices.items[i]->slice.endpoint_count; k++) {
+            if (!str_empty(slices.items[i]->slice.endpoints[k].node))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* The labels of all Nodes, except for their names. The first value of a key counts. */
+static struct label_set merged_labels(struct store *s, struct arena *a)
+{
+    const struct object_list nodes = store_list(s, OBJ_NODE);
+    struct label_set all = {0};
+    size_t room = 0;
+
+    for (size_t i = 0; i < nodes.count; i++)
+        room += nodes.items[i]->meta.labels.count;
+    all.items = arena_calloc(a, room, sizeof(*all.items));
+    for (size_t i = 0; i < nodes.count; i++) {
+        const struct label_set *own = &nodes.items[i]->meta.labels;
+
+        for (size_t k = 0; k < own->count; k++) {
+            if (str_eq(own->items[k].key, HOSTNAME) || label_find(&all, own->items[k].key) != NULL)
+                continue;
+            all.items[all.count++] = own->items[k];
+            qsort(all.items, all.count, sizeof(*all.items), by_key);
+        }
+    }
+    return all;
+}
+
+/* Adds the Nodes that endpoints name. Their labels are unknown, so they get those that the
+ * selectors ask for. */
+static void assume_nodes_for_endpoints(struct store *s, struct store *of, struct arena *a)
+{
+    const struct object_list slices = store_list(of, OBJ_ENDPOINT_SLICE);
+    const struct label_set labels = merged_labels(s, a);
+
+    for (size_t i = 0; i < slices.count; i++) {
+        const struct endpoint_slice *slice = &slices.items[i]->slice;
+
+        for (size_t k = 0; k < slice->endpoint_count; k++) {
+            const char *name = slice->endpoints[k].node;
+
+            if (!str_empty(name) && store_find(s, OBJ_NODE, "", name) == NULL)
+                put_node(s, name, &labels, &(struct node){0});
+        }
+    }
+}
+
+static bool needs_nodes(struct store *s)
+{
+    return s != NULL && (has_written_services(s) || has_endpoints_on_nodes(s));
+}
+
 static void copy_nodes(struct store *to, struct store *from)
 {
     struct object_list nodes = store_list(from, OBJ_NODE);
@@ -394,14 +454,16 @@ static bool assume_nodes(struct store *now, struct store *old)
 
     if (now_has && old != NULL && !old_has)
         copy_nodes(old, now);
-    if (now_has || old_has ||
-        !(has_written_services(now) || (old != NULL && has_written_services(old))))
+    if (now_has || old_has || !(needs_nodes(now) || needs_nodes(old)))
         return false;
     if (old != NULL)
         assume_nodes_for_all(now, old, scratch);
     assume_nodes_for_all(now, now, scratch);
-    if (old != NULL)
+    assume_nodes_for_endpoints(now, now, scratch);
+    if (old != NULL) {
+        assume_nodes_for_endpoints(now, old, scratch);
         copy_nodes(old, now);
+    }
     return true;
 }
 
