@@ -26,6 +26,8 @@ NODISCARD static int input_load(struct manifest *m, const struct path_list *path
             return r;
     }
     manifest_finish(m);
+    if (manifest_unreadable(m) != NULL)
+        return err_set(err, -EBADMSG, "%s", manifest_unreadable(m));
     return 0;
 }
 

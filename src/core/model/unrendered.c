@@ -34,7 +34,10 @@ bool unrendered_is_release(const json_t *doc)
             return true;
     }
     return is_kind(doc, "kustomize.toolkit.fluxcd.io/", "Kustomization") &&
-           (json_object_get(spec, "postBuild") != NULL || json_object_get(spec, "patches") != NULL);
+           (json_object_get(spec, "postBuild") != NULL ||
+            json_object_get(spec, "patches") != NULL ||
+            json_object_get(spec, "patchesStrategicMerge") != NULL ||
+            json_object_get(spec, "patchesJson6902") != NULL);
 }
 
 /* --- the search in values --- */
@@ -65,6 +68,12 @@ static bool key_ends_in(const char *key, const char *name)
     plain[len] = '\0';
     return len >= name_len && strcasecmp(plain + len - name_len, name) == 0 &&
            (len == name_len || plain[len - name_len - 1] == '.');
+}
+
+/* The ciphertext of SOPS means nothing to a reader. */
+static const char *legible(const char *text)
+{
+    return strncmp(text, "ENC[", strlen("ENC[")) == 0 ? "<encrypted>" : text;
 }
 
 static void add_request(struct unrendered *u, struct value_request request)
@@ -113,7 +122,7 @@ static void search_text(struct search *s, const char *key, const char *text)
         key_ends_in(key, "metallb.io/" ANNOTATION_IPS) ||
         key_ends_in(key, "metallb.universe.tf/" ANNOTATION_IPS))
         add_request(s->u, (struct value_request){arena_strdup(s->arena, text_str(&s->path)),
-                                                 arena_strdup(s->arena, text), is_pool});
+                                                 arena_strdup(s->arena, legible(text)), is_pool});
     else if (str_eq(text, "LoadBalancer"))
         s->u->has_load_balancer = true;
     else if (str_eq(text, "ClusterIP") || str_eq(text, "NodePort"))
@@ -178,7 +187,8 @@ static void search_value(struct search *s, const char *key, const json_t *value)
         const json_t *parameter = json_object_get(member, "value"); /* of Argo CD */
         CLEANUP(xfreep) char *index = xasprintf("%zu", i);
 
-        search_member(s, *name != '\0' ? name : index, parameter != NULL ? parameter : member);
+        search_member(s, *name != '\0' ? legible(name) : index,
+                      parameter != NULL ? parameter : member);
     }
     if (json_is_object(value))
         search_mapping(s, key, value);
@@ -227,8 +237,8 @@ void unrendered_read_gateway(struct unrendered_list *list, struct unrendered *u,
                    *ip = json_member_text(address, "value");
 
         if (*ip != '\0' && (*type == '\0' || str_eq(type, "IPAddress")))
-            add_request(
-                u, (struct value_request){"spec.addresses", arena_strdup(list->arena, ip), false});
+            add_request(u, (struct value_request){"spec.addresses",
+                                                  arena_strdup(list->arena, legible(ip)), false});
     }
 }
 

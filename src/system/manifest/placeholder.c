@@ -59,3 +59,31 @@ enum skip_reason placeholder_of_object(const json_t *doc)
         found = placeholder_in(read[i]);
     return found;
 }
+
+static bool is_encrypted(const json_t *mapping, const char *key)
+{
+    return placeholder_in(json_object_get(mapping, key)) == SKIP_ENCRYPTED;
+}
+
+bool placeholder_hides_name(const json_t *doc)
+{
+    const json_t *metadata = json_object_get(doc, "metadata");
+
+    return is_encrypted(doc, "kind") || is_encrypted(metadata, "name") ||
+           is_encrypted(metadata, "namespace");
+}
+
+static void mask(json_t *mapping, const char *key)
+{
+    if (is_encrypted(mapping, key))
+        (void)json_object_set_new(mapping, key, json_string("ENC[...]"));
+}
+
+json_t *placeholder_mask_name(const json_t *doc)
+{
+    json_t *copy = json_deep_copy(doc);
+
+    mask(json_object_get(copy, "metadata"), "name");
+    mask(json_object_get(copy, "metadata"), "namespace");
+    return copy;
+}

@@ -6,6 +6,7 @@
 #include "manifest/apply.h"
 #include "manifest/kustomize.h"
 #include "manifest/manifest_documents.h"
+#include "manifest/patch_scope.h"
 #include "manifest/placeholder.h"
 #include "manifest/repository_int.h"
 #include "manifest/unrelated.h"
@@ -16,84 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-
-/* --- Endpoints --- */
-
-/*
- * Endpoints are written for a Service without a selector, to reach hosts outside the cluster.
- * Kubernetes mirrors them as EndpointSlices, and so does this.
- */
-
-static void add_endpoints(json_t *list, const json_t *addresses, bool is_ready, bool is_v6)
-{
-    json_t *item;
-    size_t i;
-
-    json_array_foreach(addresses, i, item)
-    {
-        const char *ip = json_string_value(json_object_get(item, "ip"));
-
-        if (ip != NULL && (strchr(ip, ':') != NULL) == is_v6)
-            json_array_append_new(list, json_pack("{s:[s], s:{s:b}, s:O?}", "addresses", ip,
-                                                  "conditions", "ready", is_ready, "nodeName",
-                                                  json_object_get(item, "nodeName")));
-    }
-}
-
-/* Makes an EndpointSlice with the addresses of one family; NULL without any. */
-static json_t *slice_of(const json_t *endpoints, const char *namespace, const char *name,
-                        bool is_v6)
-{
-    CLEANUP(json_decrefp) json_t *list = json_array();
-    CLEANUP(xfreep) char *slice = xasprintf("%s-mirrored-%s", name, is_v6 ? "ipv6" : "ipv4");
-    json_t *subset;
-    size_t i;
-
-    json_array_foreach(json_object_get(endpoints, "subsets"), i, subset)
-    {
-        add_endpoints(list, json_object_get(subset, "addresses"), true, is_v6);
-        add_endpoints(list, json_object_get(subset, "notReadyAddresses"), false, is_v6);
-    }
-    if (json_array_size(list) == 0)
-        return NULL;
-    return json_pack("{s:s, s:s, s:{s:s, s:s, s:{s:s}}, s:s, s:O}", "apiVersion",
-                     "discovery.k8s.io/v1", "kind", object_kind_name(OBJ_ENDPOINT_SLICE),
-                     "metadata", "name", slice, "namespace", namespace, "labels",
-                     "kubernetes.io/service-name", name, "addressType", is_v6 ? "IPv6" : "IPv4",
-                     "endpoints", list);
-}
-
-/* Endpoints of a Service with a selector are ignored: Kubernetes writes these. */
-static bool is_mirrored(const struct manifest *m, const char *namespace, const char *name)
-{
-    const struct object *service = store_find(m->store, OBJ_SERVICE, namespace, name);
-
-    return service != NULL && service->service.selector.count == 0 &&
-           store_slices(m->store, namespace, name).count == 0;
-}
-
-/* Adds the EndpointSlices that a cluster would make from Endpoints. Requires that all Services were
- * read. */
-static void repository_mirror(const struct manifest *m, struct load *l, const struct document *d)
-{
-    const json_t *metadata = json_object_get(d->json, "metadata");
-    const char *name = json_string_value(json_object_get(metadata, "name"));
-    const char *given = json_string_value(json_object_get(metadata, "namespace"));
-    const char *namespace = !str_empty(given)            ? given
-                            : m->apply_namespace != NULL ? m->apply_namespace
-                                                         : "default";
-
-    if (name == NULL || !is_mirrored(m, namespace, name))
-        return;
-    l->file = d->file;
-    for (int is_v6 = 0; is_v6 < 2; is_v6++) {
-        CLEANUP(err_done) struct err err = {0};
-        CLEANUP(json_decrefp) json_t *slice = slice_of(d->json, namespace, name, is_v6 != 0);
-
-        if (slice != NULL)
-            (void)load_object(l, slice, d->line, &err); /* faults have the error */
-    }
-}
+#include <unistd.h>
 
 /* --- folders: files are read before the patches that change them --- */
 
@@ -308,6 +232,29 @@ static int load_resource(const struct walk *w, const char *folder, int at, const
     return repository_load_file(w->m, path, w->err);
 }
 
+/* For the current input, which is invalid. `text` is from unrelated_text. */
+static bool input_concerns_us(const struct repository *r, const char *path, const char *text)
+{
+    if (r->is_patch) {
+        CLEANUP(json_decrefp) json_t *body = json_string_nocheck(text);
+
+        return patch_concerns_us(r->target, body);
+    }
+    if (kustomize_is_file_name(manifest_file_name(path)))
+        return folder_concerns_us(r->folders[r->folder].path);
+    return text_concerns_us(text) || text_has_kind(text, object_kind_name(OBJ_NODE));
+}
+
+/* Skips a file or folder that cannot be opened, unless its path shows that it matters. */
+static int skip_unopened(struct repository *r, const char *path, int error, struct err *err)
+{
+    if (path_concerns_us(repository_below_root(r, path)))
+        return error;
+    repository_skip_file(r, "", err);
+    err_done(err);
+    return 0;
+}
+
 static int load_patch(const struct walk *w, const char *folder, const struct kustomize_patch *patch)
 {
     CLEANUP(xfreep) char *path = patch->path != NULL ? join(folder, patch->path) : NULL;
@@ -316,8 +263,15 @@ static int load_patch(const struct walk *w, const char *folder, const struct kus
 
     if (path == NULL) {
         CLEANUP(xfreep) char *name = join(folder, "kustomization.yaml");
+        CLEANUP(xfreep) char *text = unrelated_text(patch->text, strlen(patch->text));
+        int result = manifest_load_bytes(w->m, name, patch->text, strlen(patch->text), w->err);
 
-        return manifest_load_bytes(w->m, name, patch->text, strlen(patch->text), w->err);
+        if (result >= 0 || input_concerns_us(r, name, text))
+            return result;
+        (void)err_wrap(w->err, "an inline patch is invalid");
+        repository_skip_file(r, text, w->err);
+        err_done(w->err);
+        return 0;
     }
     real = realpath(path, NULL);
     if (real == NULL) {
@@ -364,7 +318,7 @@ static int load_all(const struct walk *w, const char *folder, const struct entri
     for (size_t i = 0; i < e->file_count && result >= 0; i++) {
         CLEANUP(xfreep) char *path = join(folder, e->files[i]);
 
-        if (k.json == NULL && kustomize_is_file_name(e->files[i]))
+        if (k.json == NULL && kustomize_is_file_name(e->files[i]) && folder_concerns_us(folder))
             r->folders[at].unsupported = "YAML that is empty or invalid";
         if (!is_patch_file(&k, e->files[i]))
             result = repository_load_file(w->m, path, w->err);
@@ -383,7 +337,12 @@ static int visit_folders(const struct walk *w, const char *folder, const struct 
     for (size_t i = 0; i < e->folder_count && result >= 0; i++) {
         CLEANUP(xfreep) char *path = join(folder, e->folders[i]);
 
-        result = visit(w, path, true);
+        if (access(path, R_OK | X_OK) == 0)
+            result = visit(w, path, true);
+        else
+            result =
+                skip_unopened(w->m->repository, path,
+                              err_set(w->err, -errno, "%s: %s", path, strerror(errno)), w->err);
     }
     return result;
 }
@@ -494,6 +453,10 @@ struct repository *repository_free(struct repository *r)
         json_decref(r->values[i].json);
     free(r->values);
     map_done(&r->templates);
+    map_done(&r->patchers);
+    for (size_t i = 0; i < r->invalid_count; i++)
+        fault_list_done(&r->invalid[i].faults);
+    free(r->invalid);
     for (size_t i = 0; i < r->folder_count; i++) {
         kustomization_done(&r->folders[i].kustomization);
         free(r->folders[i].below);
@@ -609,15 +572,32 @@ static void skip(struct load *l, json_t *doc, unsigned line, enum skip_reason as
     if (as == SKIP_NO_OBJECT)
         repository_note_values(l->m->repository, l->file, doc);
     else
-        repository_note_object(l->m->repository, doc);
+        repository_note_object(l->m->repository, doc, l->file);
     l->skipped[as] = l->skipped[as] || !kustomize_is_file_name(manifest_file_name(l->file));
+}
+
+/* Messages must not show ciphertext as a name. A file that the user named is still an error. */
+static void take_encrypted(struct load *l, json_t *doc, unsigned line)
+{
+    CLEANUP(json_decrefp) json_t *masked = placeholder_mask_name(doc);
+
+    if (l->m->repository->is_in_folder || !is_layered(doc)) {
+        skip(l, doc, line, SKIP_ENCRYPTED);
+        return;
+    }
+    warn_placeholder(l, masked);
+    add_waiting(l, masked, line);
 }
 
 static bool repository_take(struct load *l, json_t *doc, unsigned line)
 {
-    const struct repository *r = l->m->repository;
+    struct repository *r = l->m->repository;
     enum skip_reason as = SKIP_NONE;
 
+    if (!r->is_patch && placeholder_hides_name(doc) && !is_encrypted_secret(doc)) {
+        take_encrypted(l, doc, line);
+        return true;
+    }
     if (unrendered_is_release(doc) || is_encrypted_secret(doc) ||
         (r->is_patch && (json_is_object(doc) || json_is_array(doc)))) {
         add_waiting(l, doc, line);
@@ -628,12 +608,16 @@ static bool repository_take(struct load *l, json_t *doc, unsigned line)
     else if (r->is_in_folder)
         as = is_layered(doc) ? placeholder_of_object(doc)
                              : placeholder_in(json_object_get(doc, "kind"));
-    if (as == SKIP_NONE && r->is_in_folder && unrelated_is_object(doc))
-        as = SKIP_TEMPLATE;
     if (as != SKIP_NONE) {
         skip(l, doc, line, as);
         return true;
     }
+    /* A patch may still correct a layered object, so load_waiting decides on those. */
+    if (r->is_in_folder && !is_layered(doc) &&
+        repository_skip_object(r, doc, (struct origin){.file = l->file, .line = line}))
+        return true;
+    if (str_eq(json_member_text(doc, "kind"), "Kustomization"))
+        repository_count_patcher(r, doc);
     if (!r->is_in_folder && manifest_is_config(doc))
         warn_placeholder(l, doc);
     if (!(r->is_in_folder && is_layered(doc)) && !manifest_is_config(doc) &&
@@ -682,32 +666,48 @@ static void repository_commit(struct repository *r, struct load *l)
     }
 }
 
-static bool holds(const struct input_bytes *s, const char *word)
+static void skip_template(struct repository *r, const char *path, const struct input_bytes *s,
+                          const char *text)
 {
-    return s->len > 0 && memmem(s->bytes, s->len, word, strlen(word)) != NULL;
+    const bool has_patch = strstr(text, "patches") != NULL &&
+                           (text_concerns_us(text) || strstr(text, "  kind: Service\n") != NULL);
+
+    if (has_patch || strstr(text, "metallb.io/v1beta") != NULL)
+        repository_note_template(r, repository_below_root(r, path), s->bytes, s->len);
+    add_skipped(r, SKIP_TEMPLATE, path);
 }
 
-/* May a file that is neither YAML nor JSON be skipped? True without objects, and for a template. */
-static bool can_skip(struct repository *r, const char *path)
+/* Returns `error` if the file concerns load balancing and is no template, and otherwise 0. */
+static int skip_unreadable(struct repository *r, const char *path, int error, struct err *err)
 {
     CLEANUP(input_bytes_done) struct input_bytes s = {0};
-    CLEANUP(err_done) struct err err = {0};
-    bool has_objects;
+    CLEANUP(err_done) struct err again = {0};
+    CLEANUP(xfreep) char *text = NULL;
+    bool has_objects, is_template;
 
-    if (input_bytes_open(&s, path, INPUT_BYTES_FILE_ONLY, &err) < 0)
-        return false;
-    has_objects = holds(&s, "apiVersion") && holds(&s, "kind");
-    if (has_objects && (holds(&s, "{{") ? unrelated_hides_mistake(s.bytes, s.len)
-                                        : !unrelated_is_file(s.bytes, s.len)))
-        return false;
+    if (input_bytes_open(&s, path, INPUT_BYTES_FILE_ONLY, &again) < 0)
+        return r->is_patch ? error : skip_unopened(r, path, error, err);
+    text = unrelated_text(s.bytes, s.len);
+    has_objects = error != -EBADMSG || r->is_patch ||
+                  (strstr(text, "apiVersion") != NULL && strstr(text, "kind") != NULL);
+    is_template = error == -EBADMSG && strstr(text, "{{") != NULL;
+    if (has_objects && (is_template ? text_hides_mistake(text) : input_concerns_us(r, path, text)))
+        return error;
     r->file_count++;
     if (has_objects || strstr(manifest_file_name(path), "values") != NULL ||
         strstr(path, "values/") != NULL)
         repository_note_bytes(r, path, &s);
-    if (has_objects && (holds(&s, "metallb.io/v1beta")))
-        repository_note_template(r, repository_below_root(r, path), s.bytes, s.len);
-    add_skipped(r, has_objects ? SKIP_TEMPLATE : SKIP_NO_OBJECT, path);
-    return true;
+    if (!has_objects)
+        add_skipped(r, SKIP_NO_OBJECT, path);
+    else if (is_template)
+        skip_template(r, path, &s, text);
+    else
+        repository_skip_file(r, text, err);
+    /* An overlay may turn it into a load balancer. */
+    if (!is_template && text_has_kind(text, object_kind_name(OBJ_SERVICE)))
+        r->folders[r->folder].has_unread_resource = true;
+    err_done(err);
+    return 0;
 }
 
 int repository_load_file(struct manifest *m, const char *path, struct err *err)
@@ -722,11 +722,7 @@ int repository_load_file(struct manifest *m, const char *path, struct err *err)
         (void)map_put_str(&r->files, arena_strdup(r->arena, real), r);
     }
     result = manifest_load_entry(m, path, err);
-    if (result == -EBADMSG && can_skip(r, path)) {
-        err_done(err);
-        return 0;
-    }
-    return result;
+    return result < 0 ? skip_unreadable(r, path, result, err) : result;
 }
 
 const struct manifest_hooks repository_hooks = {
@@ -850,7 +846,7 @@ const char *manifest_pools_elsewhere(const struct manifest *m)
 
 static void load_waiting(struct manifest *m)
 {
-    const struct repository *r = m->repository;
+    struct repository *r = m->repository;
     CLEANUP(load_done) struct load l = {.m = m};
 
     for (size_t i = 0; i < r->document_count; i++) {
@@ -858,21 +854,12 @@ static void load_waiting(struct manifest *m)
         const struct document *d = &r->documents[i];
 
         l.file = d->file;
+        if (d->json != NULL && d->folder != NO_FOLDER && is_layered(d->json) &&
+            repository_skip_object(r, d->json, (struct origin){.file = d->file, .line = d->line}))
+            continue;
         if (d->json != NULL && !manifest_is_endpoints(d->json) && !unrendered_is_release(d->json) &&
             !is_encrypted_secret(d->json))
             (void)load_object(&l, d->json, d->line, &err); /* faults have the error */
-    }
-    load_commit(&l, m);
-}
-
-static void mirror_endpoints(struct manifest *m)
-{
-    const struct repository *r = m->repository;
-    CLEANUP(load_done) struct load l = {.m = m};
-
-    for (size_t i = 0; i < r->document_count; i++) {
-        if (r->documents[i].json != NULL && manifest_is_endpoints(r->documents[i].json))
-            repository_mirror(m, &l, &r->documents[i]);
     }
     load_commit(&l, m);
 }
@@ -928,7 +915,12 @@ void repository_settle(struct manifest *m)
 {
     settle_unlisted(m);
     repository_note_folders(m->repository);
+    /* A cluster has no earlier version of the patches to compare with. */
+    if (m->read_live == NULL)
+        repository_note_overlay_patches(m->repository);
     repository_build(m);
+    if (m->read_live == NULL)
+        repository_note_patches(m->repository);
     repository_add_chart_objects(m);
     repository_digest_templates(m->repository);
     if (m->repository->finds_namespace)
@@ -937,7 +929,8 @@ void repository_settle(struct manifest *m)
     repository_note_releases(m->repository);
     m->unrendered = &m->repository->unrendered;
     load_waiting(m);
-    mirror_endpoints(m);
+    repository_mirror_endpoints(m);
+    repository_report_invalid(m);
     unrendered_finish(&m->repository->unrendered);
     warn_all_skipped(m);
 }

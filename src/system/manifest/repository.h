@@ -4,7 +4,8 @@
  * instead, since a document that cannot be read must not look like a deleted object.
  *
  * - In a folder, files without Kubernetes objects are skipped: kustomization.yaml, values.yaml,
- *   files of CI. So are templates and encrypted files. All are counted.
+ *   files of CI. So are templates, encrypted files, and invalid files that do not concern load
+ *   balancing. All are reported.
  * - Folders that a kustomization.yaml names are read first. For an object that is defined in both,
  *   the fields of the overlay take precedence.
  * - Objects of MetalLB are decoded after all files were read: unless an option sets it, their

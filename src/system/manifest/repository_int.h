@@ -23,6 +23,13 @@ struct repository_folder {
     size_t path_named; /* number of the user's path through which it was found */
 };
 
+/* An invalid file or object that was skipped. */
+struct invalid_input {
+    const char *text;
+    const char *error;        /* of a file; for an object, only its position */
+    struct fault_list faults; /* of an object; owned */
+};
+
 struct repository {
     struct arena *arena; /* of all strings */
     bool finds_namespace;
@@ -48,6 +55,13 @@ struct repository {
     size_t value_count, value_cap;
     /* Skipped configuration: the message of its struct unrendered -> its text. */
     struct map templates;
+
+    struct invalid_input *invalid; /* owned */
+    size_t invalid_count, invalid_cap;
+    const char *unreadable; /* see manifest_unreadable */
+
+    /* "kind name" of objects that can have patches -> the number of definitions, a size_t. */
+    struct map patchers;
 
     /* The current input. */
     const char *root; /* the folder that the user named, or NULL */
@@ -81,6 +95,34 @@ void repository_note_template(struct repository *r, const char *name, const char
 /* Adds the values of their placeholders to the digests. Requires that all files were read. */
 void repository_digest_templates(struct repository *r);
 
+/* Adds the values of ${NAME} in the text, and those of {{ NAME }} from the `generators` of an
+ * ApplicationSet, which may be NULL. */
+void repository_digest_placeholders(struct repository *r, struct unrendered *u, const char *text,
+                                    json_t *generators);
+
+/* --- repository_endpoints.c --- */
+
+/* Adds EndpointSlices for Endpoints. Requires that all Services are in the store. */
+void repository_mirror_endpoints(struct manifest *m);
+
+/* --- repository_invalid.c --- */
+
+/* `text` is from unrelated_text, and `err` says why the file cannot be read. */
+void repository_skip_file(struct repository *r, const char *text, const struct err *err);
+/* False for a valid object, and for one whose faults must be reported in any case. */
+bool repository_skip_object(struct repository *r, const json_t *doc, struct origin origin);
+/* Adds a warning or an error for each of them. Requires that all objects are in the store. */
+void repository_report_invalid(struct manifest *m);
+
+/* --- repository_patches.c --- */
+
+/* For a Flux Kustomization that is not kept as a document, because it has no patches. */
+void repository_count_patcher(struct repository *r, const json_t *doc);
+/* Before repository_build: the patches that an overlay adds to such a Kustomization. */
+void repository_note_overlay_patches(struct repository *r);
+/* After repository_build, and before repository_choose, so that every cluster counts. */
+void repository_note_patches(struct repository *r);
+
 /* --- repository_chart.c --- */
 
 /* Adds the objects that SteelLB's chart would render from its values. After repository_build. */
@@ -89,7 +131,10 @@ bool repository_has_chart_objects(json_t *values);
 
 /* --- repository_unrendered.c --- */
 
-void repository_note_object(struct repository *r, const json_t *doc); /* it has a placeholder */
+/* "Kind namespace/name", or the file if SOPS has encrypted these. */
+const char *repository_name_object(struct repository *r, const json_t *doc, const char *path);
+/* An object with a placeholder. */
+void repository_note_object(struct repository *r, const json_t *doc, const char *path);
 /* Is it a Gateway or a custom resource that asks for a load balancer? */
 bool repository_makes_service(const struct repository *r, const json_t *doc);
 /* A document that is no object; ignored unless it belongs to a chart. */

@@ -120,19 +120,32 @@ void repository_note_template(struct repository *r, const char *name, const char
         arena_printf(r->arena, "%s%.*s", before != NULL ? before : "", (int)len, text));
 }
 
-/* Collects NAME of ${NAME}, .Values.NAME and {{ NAME }}. */
-static void find_names(struct map *ret, const char *text, struct arena *a)
+/* Collects the name after each `sign`. */
+static void find_names(struct map *ret, const char *text, const char *sign, struct arena *a)
 {
-    static const char *const signs[] = {"${", ".Values.", "{{"};
+    for (const char *at = text; (at = strstr(at, sign)) != NULL;) {
+        char *name;
 
-    for (size_t i = 0; i < ARRAY_SIZE(signs); i++) {
-        for (const char *at = text; (at = strstr(at, signs[i])) != NULL;) {
-            char *name;
+        at += strlen(sign);
+        at += strspn(at, " ");
+        name = arena_strndup(a, at, strspn(at, NAME_CHARS));
+        (void)map_put_str(ret, name, name);
+    }
+}
 
-            at += strlen(signs[i]);
-            at += strspn(at, " ");
-            name = arena_strndup(a, at, strspn(at, NAME_CHARS));
-            (void)map_put_str(ret, name, name);
+/* Collects the last name of each path between "{{" and "}}", as in {{ .values.range | quote }}. */
+static void find_parameters(struct map *ret, const char *text, struct arena *a)
+{
+    for (const char *at = text; (at = strstr(at, "{{")) != NULL;) {
+        while (*at != '\0' && *at != '}') {
+            const size_t len = strspn(at, NAME_CHARS "-");
+
+            if (len > 0 && at[len] != '.') {
+                char *name = arena_strndup(a, at, len);
+
+                (void)map_put_str(ret, name, name);
+            }
+            at += len > 0 ? len : 1;
         }
     }
 }
@@ -159,6 +172,17 @@ static void digest_members(struct unrendered *u, const struct map *names, json_t
     }
 }
 
+static void digest_values(struct repository *r, struct unrendered *u, const struct map *names)
+{
+    for (size_t i = 0; i < r->value_count; i++)
+        digest_members(u, names, r->values[i].json);
+    for (size_t i = 0; i < r->document_count; i++) {
+        if (manifest_is_settled(r->documents[i].json) ||
+            unrendered_is_release(r->documents[i].json))
+            digest_members(u, names, r->documents[i].json);
+    }
+}
+
 void repository_digest_templates(struct repository *r)
 {
     MAP_EACH (&r->templates, e) {
@@ -167,13 +191,26 @@ void repository_digest_templates(struct repository *r)
 
         u->is_indirect = true;
         unrendered_read_bytes(u, e->value, strlen(e->value));
-        find_names(&names, e->value, r->arena);
-        for (size_t i = 0; i < r->value_count; i++)
-            digest_members(u, &names, r->values[i].json);
-        for (size_t i = 0; i < r->document_count; i++) {
-            if (manifest_is_settled(r->documents[i].json) ||
-                unrendered_is_release(r->documents[i].json))
-                digest_members(u, &names, r->documents[i].json);
-        }
+        find_names(&names, e->value, "${", r->arena);
+        find_names(&names, e->value, ".Values.", r->arena);
+        find_names(&names, e->value, "{{", r->arena);
+        digest_values(r, u, &names);
     }
+}
+
+void repository_digest_placeholders(struct repository *r, struct unrendered *u, const char *text,
+                                    json_t *generators)
+{
+    CLEANUP(map_done) struct map variables = {0}, parameters = {0};
+    CLEANUP(xfreep) char *sources = json_dumps(generators, JSON_COMPACT);
+
+    find_names(&variables, text, "${", r->arena);
+    if (variables.count > 0)
+        digest_values(r, u, &variables);
+    find_parameters(&parameters, text, r->arena);
+    digest_members(u, &parameters, generators);
+    if (sources == NULL || strstr(sources, "\"files\":") == NULL)
+        return;
+    for (size_t i = 0; i < r->value_count; i++) /* a Git generator reads them from files */
+        digest_members(u, &parameters, r->values[i].json);
 }

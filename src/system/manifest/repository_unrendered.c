@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Collects the parts of a repository that only another tool can render (model/unrendered.h). */
 #include "base/text.h"
+#include "manifest/placeholder.h"
 #include "manifest/repository_int.h"
 
 #include <string.h>
@@ -19,14 +20,21 @@ static const char *meta_text(const json_t *doc, const char *key)
     return json_member_text(json_object_get(doc, "metadata"), key);
 }
 
-static struct unrendered *add_object(struct repository *r, const json_t *doc)
+const char *repository_name_object(struct repository *r, const json_t *doc, const char *path)
 {
-    const char *namespace = meta_text(doc, "namespace");
-    CLEANUP(xfreep)
-    char *name = xasprintf("%s %s%s%s", json_member_text(doc, "kind"), namespace,
-                           *namespace != '\0' ? "/" : "", meta_text(doc, "name"));
+    const char *namespace = meta_text(doc, "namespace"), *kind = json_member_text(doc, "kind");
 
-    return unrendered_add(&r->unrendered, name);
+    if (placeholder_in(json_object_get(doc, "kind")) == SKIP_ENCRYPTED)
+        return repository_below_root(r, path);
+    if (placeholder_hides_name(doc))
+        return arena_printf(r->arena, "%s in %s", kind, repository_below_root(r, path));
+    return arena_printf(r->arena, "%s %s%s%s", kind, namespace, *namespace != '\0' ? "/" : "",
+                        meta_text(doc, "name"));
+}
+
+static struct unrendered *add_object(struct repository *r, const json_t *doc, const char *path)
+{
+    return unrendered_add(&r->unrendered, repository_name_object(r, doc, path));
 }
 
 /* Other objects with placeholders, such as Nodes and other Services, get no address. */
@@ -36,17 +44,18 @@ static bool may_concern_addresses(const json_t *doc)
 
     if (manifest_is_core(doc, OBJ_SERVICE))
         return *type != '\0' && !str_eq(type, "ClusterIP") && !str_eq(type, "NodePort");
-    return manifest_is_config(doc) || strpbrk(json_member_text(doc, "kind"), "${[") != NULL;
+    return manifest_is_config(doc) || unrendered_is_release(doc) ||
+           strpbrk(json_member_text(doc, "kind"), "${[") != NULL;
 }
 
-void repository_note_object(struct repository *r, const json_t *doc)
+void repository_note_object(struct repository *r, const json_t *doc, const char *path)
 {
     CLEANUP(xfreep) char *text = json_dumps(doc, JSON_SORT_KEYS);
     struct unrendered *u;
 
     if (!may_concern_addresses(doc))
         return;
-    u = add_object(r, doc);
+    u = add_object(r, doc, path);
     unrendered_read(&r->unrendered, u, "", doc);
     if (manifest_is_config(doc) && text != NULL)
         repository_note_template(r, u->name, text, strlen(text));
@@ -71,7 +80,7 @@ bool repository_makes_service(const struct repository *r, const json_t *doc)
             unrendered_has_load_balancer(&r->unrendered, json_object_get(doc, "spec")));
 }
 
-static void note_service_maker(struct repository *r, const json_t *doc)
+static void note_service_maker(struct repository *r, const json_t *doc, const char *path)
 {
     const json_t *spec = json_object_get(doc, "spec");
     struct unrendered *u;
@@ -79,7 +88,7 @@ static void note_service_maker(struct repository *r, const json_t *doc)
     if (json_array_size(json_object_get(spec, "addresses")) == 0 &&
         !unrendered_has_load_balancer(&r->unrendered, spec))
         return;
-    u = add_object(r, doc);
+    u = add_object(r, doc, path);
     unrendered_read(&r->unrendered, u, "spec", spec);
     if (is_gateway(doc))
         unrendered_read_gateway(&r->unrendered, u, spec);
@@ -287,10 +296,10 @@ void repository_note_releases(struct repository *r)
         struct unrendered *u;
 
         if (repository_makes_service(r, r->documents[i].json))
-            note_service_maker(r, r->documents[i].json);
+            note_service_maker(r, r->documents[i].json, r->documents[i].file);
         if (!unrendered_is_release(r->documents[i].json))
             continue;
-        u = add_object(r, r->documents[i].json);
+        u = add_object(r, r->documents[i].json, r->documents[i].file);
         unrendered_read(&r->unrendered, u, "spec", spec);
         read_references(r, u, r->documents[i].json, json_object_get(spec, "valuesFrom"));
         read_references(r, u, r->documents[i].json,

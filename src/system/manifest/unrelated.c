@@ -2,36 +2,135 @@
 #include "manifest/unrelated.h"
 
 #include "base/mem.h"
+#include "base/text.h"
+#include "manifest/kustomize.h"
 #include "manifest/manifest_documents.h"
 #include "manifest/manifest_int.h"
-#include "model/decode.h"
 
+#include <ctype.h>
+#include <dirent.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
-static const char *const related_words[] = {"metallb",     "steellb",       "oadBalancer",
-                                            "oadbalancer", "Kustomization", NULL};
-static const char *const placeholder_signs[] = {"{{", "[[", "__", "$", "@", "%", "<", NULL};
-/* The placeholders of ytt are comments, which leave their fields empty. */
-static const char *const empty_fields[] = {"\"name\":null", "\"port\":null", NULL};
-/* A mistake in one of these can change a plan, although it has none of the related words. */
-static const char *const read_kinds[] = {
-    "Service", "Endpoint", "Node", "Namespace", "Gateway", "Secret", "Helm", "Application", NULL};
+/* --- words --- */
 
-static bool has_any(const void *bytes, size_t len, const char *const *words)
+char *unrelated_text(const char *bytes, size_t len)
 {
-    for (; *words != NULL; words++) {
-        if (memmem(bytes, len, *words, strlen(*words)) != NULL)
+    char *text = xmalloc(len + 1);
+    bool is_quoted = false, is_comment = false;
+    size_t n = 0;
+
+    for (size_t i = 0; i < len; i++) {
+        if (bytes[i] == '\n' || bytes[i] == '\r')
+            is_quoted = is_comment = false;
+        else if (bytes[i] == '"')
+            is_quoted = !is_quoted;
+        else if (bytes[i] == '#' && !is_quoted)
+            is_comment |= n == 0 || isspace((unsigned char)text[n - 1]);
+        if (!is_comment && bytes[i] != '\0')
+            text[n++] = bytes[i];
+    }
+    text[n] = '\0';
+    return text;
+}
+
+static bool is_in_name(char c)
+{
+    return isalnum((unsigned char)c) || c == '-';
+}
+
+static bool has_word(const char *text, const char *word)
+{
+    for (const char *at = text; (at = strstr(at, word)) != NULL; at++) {
+        if ((at == text || !is_in_name(at[-1])) && !is_in_name(at[strlen(word)]))
             return true;
     }
     return false;
 }
 
-bool unrelated_is_file(const void *bytes, size_t len)
+/* The punctuation between key and value is ignored, because it may be the mistake. */
+static bool has_field(const char *text, const char *key, const char *value)
 {
-    return !has_any(bytes, len, related_words) &&
-           (has_any(bytes, len, placeholder_signs) || !has_any(bytes, len, read_kinds));
+    for (const char *at = text; (at = strstr(at, key)) != NULL;) {
+        at += strlen(key);
+        at += strspn(at, "\\\"':= \t");
+        if (strncasecmp(at, value, strlen(value)) == 0 && !is_in_name(at[strlen(value)]))
+            return true;
+    }
+    return false;
 }
+
+bool text_has_kind(const char *text, const char *kind)
+{
+    return has_field(text, "kind", kind);
+}
+
+/* API versions and annotations. A link to the project's website does not count. */
+static bool has_our_prefix(const char *text)
+{
+    static const char *const domains[] = {"metallb.io", "metallb.universe.tf", "steellb.io"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(domains); i++) {
+        for (const char *at = text; (at = strstr(at, domains[i])) != NULL; at++) {
+            const char next = at[strlen(domains[i])]; /* a JSON patch writes '/' as "~1" */
+
+            if ((next == '/' || next == '~') && (at - text < 2 || strncmp(at - 2, "//", 2) != 0))
+                return true;
+        }
+    }
+    return false;
+}
+
+bool text_concerns_us(const char *text)
+{
+    static const char *const words[] = {
+        "LoadBalancer",  "loadBalancerIP",  "loadBalancerIPs",  "loadBalancerClass",
+        "IPAddressPool", "L2Advertisement", "BGPAdvertisement", "BFDProfile",
+        "myASN",         "ipAddressPools",  "l2Advertisements", "bgpAdvertisements",
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
+        if (has_word(text, words[i]))
+            return true;
+    }
+    return has_our_prefix(text) ||
+           (text_has_kind(text, "Service") && has_field(text, "type", "LoadBalancer")) ||
+           (text_has_kind(text, "Gateway") && has_word(text, "addresses"));
+}
+
+static bool selects_namespaces(struct store *s)
+{
+    const struct object_list pools = store_list(s, OBJ_IP_ADDRESS_POOL);
+
+    for (size_t i = 0; i < pools.count; i++) {
+        if (pools.items[i]->pool.namespace_selectors.count > 0)
+            return true;
+    }
+    return false;
+}
+
+bool text_concerns_service(const char *text, struct store *s)
+{
+    const bool has_endpoints =
+        text_has_kind(text, "EndpointSlice") || text_has_kind(text, "Endpoints");
+    const bool has_namespace = text_has_kind(text, "Namespace") && selects_namespaces(s);
+    const struct object_list services = store_list(s, OBJ_SERVICE);
+
+    for (size_t i = 0; i < services.count && (has_endpoints || has_namespace); i++) {
+        const struct object *o = services.items[i];
+
+        /* "name" also finds the label kubernetes.io/service-name. */
+        if (str_eq(o->service.type, "LoadBalancer") &&
+            ((has_endpoints && has_field(text, "name", o->meta.name)) ||
+             (has_namespace && has_field(text, "name", o->meta.namespace))))
+            return true;
+    }
+    return false;
+}
+
+/* --- templates --- */
 
 static int ignore(void *arg, json_t *doc, unsigned line, struct err *err)
 {
@@ -42,69 +141,84 @@ static int ignore(void *arg, json_t *doc, unsigned line, struct err *err)
     return 0;
 }
 
-static bool is_broken(const char *from, const char *to)
+bool text_hides_mistake(const char *text)
 {
-    struct input_bytes part = input_bytes_borrow("", from, (size_t)(to - from));
-    CLEANUP(err_done) struct err err = {0};
+    while (*text != '\0') {
+        const char *next = strstr(text + 1, "\n---");
+        const size_t len = next != NULL ? (size_t)(next - text) : strlen(text);
+        CLEANUP(xfreep) char *document = xstrndup(text, len);
+        CLEANUP(input_bytes_done) struct input_bytes s = input_bytes_borrow("", document, len);
+        CLEANUP(err_done) struct err err = {0};
 
-    return has_any(part.bytes, part.len, related_words) &&
-           documents_read_yaml(&part, ignore, NULL, &err) == -EBADMSG;
-}
-
-bool unrelated_hides_mistake(const char *bytes, size_t len)
-{
-    const char *end = bytes + len, *document = bytes, *next;
-    bool is_template = false;
-
-    for (const char *line = bytes; line < end; line = next) {
-        const char *word = line;
-
-        next = memchr(line, '\n', (size_t)(end - line));
-        next = next != NULL ? next + 1 : end;
-        if (next - line >= 3 && memcmp(line, "---", 3) == 0) {
-            if (!is_template && is_broken(document, line))
-                return true;
-            document = line;
-            is_template = false;
-        }
-        while (word < next - 1 && *word == ' ')
-            word++;
-        is_template |= *word != '#' && memmem(word, (size_t)(next - word), "{{", 2) != NULL;
+        if (strstr(document, "{{") == NULL && text_concerns_us(document) &&
+            documents_read_yaml(&s, ignore, NULL, &err) == -EBADMSG)
+            return true;
+        text += len;
     }
-    return !is_template && is_broken(document, end);
+    return false;
 }
 
-static bool is_invalid(const json_t *doc)
+/* --- paths --- */
+
+bool path_concerns_us(const char *path)
 {
-    CLEANUP(fault_list_done) struct fault_list faults = {0};
-    CLEANUP(object_freep) struct object *o = NULL;
+    return strstr(path, "metallb") != NULL || strstr(path, "steellb") != NULL ||
+           strstr(manifest_file_name(path), "pool") != NULL;
+}
+
+struct scan {
+    struct arena *arena;
+    struct map seen; /* paths, from realpath */
+};
+
+static bool scan_path(struct scan *s, const char *folder, const char *name);
+
+static bool scan_file(struct scan *s, const char *folder, const char *path)
+{
+    CLEANUP(input_bytes_done) struct input_bytes in = {0};
     CLEANUP(err_done) struct err err = {0};
-
-    (void)object_decode(&o, doc, (struct origin){.file = ""}, &faults, &err); /* see `faults` */
-    return faults.count > 0;
-}
-
-/* Such as APP_NAME. */
-static bool is_in_capitals(const char *name)
-{
-    return strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_") > 1;
-}
-
-bool unrelated_is_object(const json_t *doc)
-{
-    const json_t *metadata = json_object_get(doc, "metadata");
     CLEANUP(xfreep) char *text = NULL;
+    char *rest, *word;
 
-    if (manifest_is_config(doc) || manifest_is_settled(doc) || !is_invalid(doc))
+    if (input_bytes_open(&in, path, INPUT_BYTES_FILE_ONLY, &err) < 0)
         return false;
-    text = json_dumps(doc, JSON_COMPACT);
-    if (text == NULL)
-        return false;
-    if (strstr(text, "{{") != NULL && !manifest_is_core(doc, OBJ_SERVICE))
+    rest = text = unrelated_text(in.bytes, in.len);
+    if (text_concerns_us(text))
         return true;
-    return !has_any(text, strlen(text), related_words) &&
-           (manifest_is_core(doc, OBJ_POD) || has_any(text, strlen(text), placeholder_signs) ||
-            has_any(text, strlen(text), empty_fields) ||
-            is_in_capitals(json_member_text(metadata, "name")) ||
-            is_in_capitals(json_member_text(metadata, "namespace")));
+    while (kustomize_is_file_name(manifest_file_name(path)) &&
+           (word = strsep(&rest, " \t\r\n[]{},:\"'")) != NULL) {
+        if (*word != '\0' && scan_path(s, folder, word))
+            return true;
+    }
+    return false;
+}
+
+static bool scan_path(struct scan *s, const char *folder, const char *name)
+{
+    CLEANUP(xfreep) char *path = xasprintf("%s/%s", folder, name);
+    CLEANUP(xfreep) char *real = realpath(path, NULL);
+    bool found = false;
+    DIR *dir;
+
+    if (real == NULL || map_put_str(&s->seen, arena_strdup(s->arena, real), s) != NULL)
+        return false;
+    dir = opendir(real);
+    if (dir == NULL)
+        return scan_file(s, folder, real);
+    for (const struct dirent *e = readdir(dir); e != NULL && !found; e = readdir(dir)) {
+        if (manifest_is_file_name(e->d_name) || kustomize_is_file_name(e->d_name))
+            found = scan_path(s, real, e->d_name);
+    }
+    closedir(dir);
+    return found;
+}
+
+bool folder_concerns_us(const char *folder)
+{
+    CLEANUP(arena_freep) struct arena *arena = arena_new();
+    struct scan s = {.arena = arena};
+    const bool found = scan_path(&s, folder, ".");
+
+    map_done(&s.seen);
+    return found;
 }

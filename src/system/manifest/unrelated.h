@@ -1,18 +1,34 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Recognizes invalid files and objects of a repository that do not concern load balancing. They are
- * usually templates for sed or a similar tool, whose placeholders have no fixed syntax. */
+/* Decides whether an invalid file or object of a repository concerns load balancing. It cannot be
+ * decoded, so the decision is based on the words in its text. */
 #pragma once
 
 #include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 
-/* For a file that is neither YAML nor JSON. `bytes` must not be NULL. */
-bool unrelated_is_file(const void *bytes, size_t len);
+#include "model/store.h"
+
+/* Returns the text of a file without its comments and NUL bytes. The caller frees it. */
+char *unrelated_text(const char *bytes, size_t len);
+
+/* Whether the text has `kind: KIND`, in YAML or JSON. */
+bool text_has_kind(const char *text, const char *kind);
+
+/* Whether the text mentions configuration, a load balancer Service, or a request for an IP. */
+bool text_concerns_us(const char *text);
+
+/* Whether it has the endpoints of a load balancer Service in the store, or its Namespace while a
+ * pool selects Namespaces by label. */
+bool text_concerns_service(const char *text, struct store *s);
 
 /* Whether a document of a file with "{{" concerns load balancing and has a syntax error, although
- * it has no "{{" itself, except in comments. */
-bool unrelated_hides_mistake(const char *bytes, size_t len);
+ * it has no "{{" itself. */
+bool text_hides_mistake(const char *text);
 
-/* False for every valid object. */
-bool unrelated_is_object(const json_t *doc);
+/* For a file whose content is not known. */
+bool path_concerns_us(const char *path);
+
+/* Whether a manifest in the folder, or in a path that its kustomization.yaml mentions, concerns
+ * load balancing. The kustomization.yaml may be invalid. */
+bool folder_concerns_us(const char *folder);

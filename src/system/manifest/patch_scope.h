@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides whether a Kustomize patch may change a Service or an object of metallb.io. The objects
+ * need not be known, so every doubt counts as a yes. */
+#pragma once
+
+#include <jansson.h>
+#include <stdbool.h>
+
+/* `target` may be NULL. `body` is one document of the patch: an object, a list of JSON patch
+ * operations, or a string if it cannot be parsed. */
+bool patch_concerns_us(const json_t *target, const json_t *body);

@@ -1,0 +1,150 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An invalid file in a repository stops `check` and `plan` only if it concerns load balancing."""
+import json
+import os
+
+import pytest
+
+from manifests import l2, pool, service
+
+CIPHERTEXT = "ENC[AES256_GCM,data:c2VjcmV0,iv:aXY=,tag:dGFn,type:str]"
+SKIPPED = "it was skipped, because it does not seem to concern load balancing"
+KINDS = {"Kustomization": "kustomize.toolkit.fluxcd.io/v1", "HelmRelease": "helm.toolkit.fluxcd.io/v2",
+         "Namespace": "v1", "Service": "v1", "Secret": "v1", "Pod": "v1", "Endpoints": "v1", "EndpointSlice": "discovery.k8s.io/v1",
+         "Gateway": "gateway.networking.k8s.io/v1", "Application": "argoproj.io/v1alpha1"}
+
+
+def document(kind, name="a", rest="", version=None):
+    return f"apiVersion: {version or KINDS.get(kind, 'v1')}\nkind: {kind}\nmetadata:\n  name: {name}\n{rest}"
+
+
+@pytest.fixture
+def repository(tmp_path):
+    def make(files, **of_pool):
+        good = {"lb/a.yaml": pool("home", "192.0.2.0/29", **of_pool), "lb/b.yaml": l2(), "lb/c.yaml": service("web", "shop")}
+        for name, content in (good | files).items():
+            (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+            (tmp_path / name).write_text(content if isinstance(content, str) else json.dumps(content))
+        (tmp_path / ".git").mkdir(exist_ok=True)
+        return tmp_path
+    return make
+
+
+def assert_skipped(steellb, root, *names):
+    for command in ["plan"], ["plan", "--against", root], ["check"]:
+        result = steellb(*command, "-f", root)
+        assert result.status == 0, result.out + result.err
+    assert all(any(name in line and SKIPPED in line for line in result.out.splitlines()) for name in names), result.out
+
+
+@pytest.mark.parametrize("name", ["**NAME**", "`name`", "a: b", "[a", "!name! x", "'a"])
+def test_any_syntax_error(steellb, repository, name):
+    files = {f"new/{kind}.yaml": document(kind, name) for kind in KINDS}
+    assert_skipped(steellb, repository(files), *files)
+
+
+@pytest.mark.parametrize("name", ["AppName", "fill me in", "=name=", "[name]"])
+def test_any_invalid_name(steellb, repository, name):
+    files = {f"new/{kind}.yaml": document(kind, name) for kind in ("Namespace", "Service", "Pod", "Node", "Gateway")}
+    assert_skipped(steellb, repository(files), *files)
+
+
+@pytest.mark.parametrize("text", [
+    "# Behind the LoadBalancer, see metallb.io/usage\n" + document("Service", "**NAME**"),
+    document("Kustomization", "**NAME**", "spec: {dependsOn: [{name: metallb}, {name: steellb}]}"),
+    document("DestinationRule", "**NAME**", "spec: {loadBalancer: {simple: RANDOM}}", "networking.istio.io/v1"),
+    document("ConfigMap", "**NAME**", "data: {link: 'https://metallb.io/usage'}"),
+    document("BGPPeer", "**NAME**", version="projectcalico.org/v3"),
+    document("ConfigMap", rest="data: {a: b, a: c}"),
+    document("Secret", rest="stringData: {a: \0}"),
+    "kind: Secret\nmetadata: {name: a}\n",
+    "apiVersion: v1\nkind: List\nitems: ITEMS\n",
+    '{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "a"',
+], ids=range(10))
+def test_other_unrelated_files(steellb, repository, text):
+    assert_skipped(steellb, repository({"other.yaml": text}), "other.yaml")
+
+
+@pytest.mark.parametrize("text", [
+    document("IPAddressPool", "**NAME**", version="metallb.io/v1beta1"),
+    document("Community", "[a", version="metallb.io/v1beta1"),
+    document("Service", rest="spec:\n  type LoadBalancer\n  ports: []\n"),
+    document("Service", rest="  annotations: {metallb.universe.tf/address-pool: home\n"),
+    document("HelmRelease", rest="spec: {values: {loadBalancerIP: 192.0.2.1}\n"),
+    document("HelmRelease", rest="spec: {values: {config: {ipAddressPools: {}}}\n"),
+    document("Gateway", rest="spec: {addresses: [\n"),
+    document("Node", rest=" labels: {}\n"),
+    document("EndpointSlice", rest="  labels: {kubernetes.io/service-name: web\n"),
+    json.dumps(pool("other", "198.51.100.0/29")) + "\n---\n# {{ a }}\n" + document("Pod", "**NAME**"),
+], ids=range(10))
+def test_a_related_file_is_an_error(steellb, repository, text):
+    result = steellb("check", "-f", repository({"other.yaml": text}))
+    assert result.status == 2 and "other.yaml:" in result.err
+
+
+@pytest.mark.parametrize("label, status", [("true", 1), ("[", 2)])
+def test_a_namespace_matters_if_a_pool_may_select_it(steellb, repository, label, status):
+    def files(name):
+        return {"namespace.yaml": document("Namespace", name, f"  labels:\n    public: {label}\n")}
+    selecting = {"serviceAllocation": {"namespaceSelectors": [{"matchLabels": {"public": "true"}}]}}
+    assert_skipped(steellb, repository(files("shop")), "namespace.yaml")
+    assert_skipped(steellb, repository(files("shop-2"), **selecting), "namespace.yaml")
+    assert steellb("check", "-f", repository(files("shop"), **selecting)).status == status
+
+
+def test_a_service_that_an_overlay_makes_a_load_balancer(steellb, repository):
+    overlay = {"resources": ["../base"], "patches": [{"patch": document("Service", rest="spec: {type: LoadBalancer}")}]}
+    files = {"base/kustomization.yaml": {"resources": ["a.yaml"]}, "top/kustomization.yaml": overlay}
+    assert steellb("check", "-f", repository(files | {"base/a.yaml": document("Service", rest="spec: {ports: [{port: x}]}")})).status == 1
+    assert steellb("plan", "-f", repository(files | {"base/a.yaml": document("Service", rest="spec: {ports: [")})).status == 4
+
+
+@pytest.mark.parametrize("head, status", [("apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n", 2), ("", 4)])
+def test_a_kustomization_matters_if_its_resources_do(steellb, repository, head, status):
+    def files(resource):
+        return {"new/kustomization.yaml": f"{head}namespace: **NAME**\nresources: [a.yaml, {resource}]\n",
+                "new/a.yaml": document("HelmRelease"), "common/a.yaml": document("Secret"), "mid/kustomization.yaml": "resources: [../lb]"}
+    assert_skipped(steellb, repository(files("../common")))
+    assert steellb("plan", "-f", repository(files("../mid"))).status == status
+
+
+@pytest.mark.parametrize("patch", [{"patch": "- op: [add"}, {"path": "patch.yaml"}], ids=["inline", "file"])
+def test_a_patch_matters_if_its_target_does(steellb, repository, patch):
+    def files(kind):
+        return {"top/kustomization.yaml": {"resources": ["../lb"], "patches": [{"target": {"kind": kind}, **patch}]},
+                "top/patch.yaml": "- op: [add"}
+    assert_skipped(steellb, repository(files("Deployment")), "top/")
+    assert steellb("check", "-f", repository(files("IPAddressPool"))).status == 2
+
+
+def test_a_link_without_a_file(steellb, repository):
+    root = repository({})
+    (root / "inventory.yaml").symlink_to("absent.yaml")
+    (root / "loop.yaml").symlink_to("loop.yaml")
+    assert_skipped(steellb, root, "inventory.yaml", "loop.yaml")
+    (root / "pools.yaml").symlink_to("absent.yaml")
+    assert steellb("check", "-f", root).status == 2
+
+
+@pytest.mark.skipif(os.geteuid() == 0, reason="root can read everything")
+def test_a_directory_without_permission(steellb, repository):
+    root = repository({})
+    (root / "database").mkdir(mode=0)
+    assert_skipped(steellb, root, "database")
+
+
+def test_ciphertext_is_not_printed(steellb, repository):
+    release = {"apiVersion": KINDS["HelmRelease"], "kind": "HelmRelease", "metadata": {"name": "a"},
+               "spec": {"values": {"loadBalancerIP": CIPHERTEXT}}}
+    hidden = {"metadata": {"name": CIPHERTEXT, "namespace": CIPHERTEXT}, "sops": {}}
+    files = {"all.sops.yaml": {"apiVersion": CIPHERTEXT, "kind": CIPHERTEXT, **hidden}, "pool.sops.yaml": pool("a", "192.0.2.8/29") | hidden,
+             "release.sops.yaml": release | hidden, "values.sops.yaml": release,
+             "namespace.sops.yaml": {"apiVersion": "v1", "kind": "Namespace", **hidden}}
+    root = repository(files)
+    named = ["check", "-f", *root.glob("*.yaml")]
+    for arguments in ["check", "-f", root], ["plan", "-f", root], ["plan", "-o", "json", "-f", root], named:
+        result = steellb(*arguments)
+        assert "AES256" not in result.out + result.err
+    assert result.status == 1
+    assert steellb("plan", "-o", "json", "-f", root).json["unseen"] == [
+        "HelmRelease a", "HelmRelease in release.sops.yaml", "IPAddressPool in pool.sops.yaml", "all.sops.yaml"]
