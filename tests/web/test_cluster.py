@@ -9,7 +9,7 @@ import pytest
 import axe
 from lab.cluster import NAMESPACE
 from lab.folder import NODES, documents
-from lab.objects import ips, pod, pool, service
+from lab.objects import ips, l2_advertisement, pod, pool, service
 from lab.programs import folder_or_skip
 from scene import AT, BROKEN, HEALTHY, PASSWORD, PENDING, SECRET, lan_pool, peer
 from source import Cannot
@@ -70,6 +70,36 @@ def test_the_path_shows_only_tested_hops_as_passed(page, web):
     assert page.hops("good") == [owner, f"Proxy on {owner}"] and page.hops("unsure") == ["api-0", "api-1", "api-2"]
     patterns = page.script("return [...document.querySelectorAll('.legend .wire')].map(e => getComputedStyle(e).strokeDasharray)")
     assert len(set(patterns)) == 5
+
+
+def test_a_healthy_service_has_ready_pods_and_hides_the_details(page, web):
+    page.show(web, "service?key=shop/api")
+    page.until_text("the IP responds", ".path")
+    assert page.text(".box.unsure p").split() == ["ready"] * 3
+    assert page.all(".steps small") == [] and "ping" not in page.text(".steps").split()
+    page.click("button", "Show details")
+    page.until_text("ping", ".steps")
+    assert {"read", "observed"} <= set(page.text(".steps small").split())
+
+
+def test_an_ip_without_an_interface_is_not_listed_under_a_node(page, web, cluster):
+    """The elected node reports the Service while it waits for the interface."""
+    advertisement = l2_advertisement(ipAddressPools=["typo"], interfaces=["ens18"])
+    advertisement["metadata"]["name"] = "typo"
+    cluster.admin.create(pool("typo", "198.18.2.0/30", autoAssign=False))
+    cluster.admin.create(advertisement)
+    cluster.publish("team/typo", {"metallb.io/address-pool": "typo"})
+    try:
+        page.show(web, "service?key=team/typo")
+        page.until_text("has no interface to announce on", ".steps")
+        page.go("map")
+        page.until(lambda: page.announcers("team/typo") == [""], "the IP is shown as not announced")
+    finally:
+        cluster.admin.delete("Service", "typo", "team")
+        for kind in "L2Advertisement", "IPAddressPool":
+            cluster.admin.delete(kind, "typo", NAMESPACE)
+    page.go("")
+    page.until(lambda: "typo" not in page.text(), "the Service and its pool are gone")
 
 
 def test_the_path_marks_a_bgp_session_that_is_down(page, web):
@@ -331,7 +361,7 @@ def test_a_missing_right_is_named(page, web, cluster):
     with cluster.web("partial", without="endpointslices") as partial:
         page.open(partial.url)
         page.until_text("endpointslices", "#old")
-        assert "steellb-viewer" in page.text("#old") and "Nothing needs attention" not in page.text()
+        assert "steellb-viewer" in page.text("#old") and "No problem was found" not in page.text()
         cluster.bind("partial", "steellb-viewer")
         page.until(lambda: page.text("#old") == "", "the warning is gone")
         page.until_settled()

@@ -193,6 +193,24 @@ def test_a_steered_port(page, serve, folder):
     assert "steered" not in page.text(".path")
 
 
+def test_the_heading_asks_for_attention_only_if_something_needs_it(page, serve, folder):
+    fill(folder)
+    page.show(serve("-f", folder.path))
+    assert page.text("h1") == "Overview" and "attention" not in page.text(".attention")
+    folder.put("web.yaml", service("web"))
+    page.until_text("Needs attention", "h1")
+
+
+def test_only_a_pod_that_serves_is_ready(page, serve, folder):
+    fill(folder)
+    slice_ = endpoints("web", ["oak", "elm"])
+    slice_["endpoints"][1]["conditions"] = {"ready": True, "serving": False}
+    folder.put("web.yaml", service("web", publishNotReadyAddresses=True), slice_)
+    page.show(serve("-f", folder.path), "service?key=default/web")
+    page.find(".path")
+    assert [box.text.splitlines()[-1] for box in page.all(".tiers > ul:last-child .box")] == ["ready", "not tested"]
+
+
 def test_a_balanced_service(page, serve, folder):
     fill(folder)
     folder.put("web.yaml", service("web", annotations={"steellb.io/balance": "pods"}, externalTrafficPolicy="Local"),
@@ -200,7 +218,10 @@ def test_a_balanced_service(page, serve, folder):
     page.show(serve("-f", folder.path))
     page.go("service?key=default/web")
     page.until_text("elm 75%, oak 25%", ".summary")
-    page.until_text("Proxies on elm, oak", ".path")
+    page.until_text("Proxy on oak", ".path")
+    proxies = [box.text.splitlines() for box in page.all(".box") if box.text.startswith("Proxy on")]
+    assert [(lines[0], lines[-1]) for lines in proxies] == [("Proxy on elm", "75% of connections"), ("Proxy on oak", "25% of connections")]
+    assert len(page.all(".wires:last-of-type .wire")) == 4
     assert "not on an announcing node" not in page.text(".path")
 
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A source, a node, or one port of an endpoint. */
+/* A source, a node, the proxy of a balanced Service, or one port of an endpoint. */
 struct member {
     const char *title, *detail;
     enum path_state worst; /* of its links */
@@ -15,8 +15,10 @@ struct member {
 
     const struct peer *peer; /* of a source; NULL: the client network */
     const char *node;        /* of an endpoint; of a node: the one whose proxy gets its traffic */
+    unsigned percent;        /* of a proxy: its share */
 
     /* Of an endpoint: */
+    bool is_ready;
     struct ip ip;
     uint16_t port;
     const char *unusable; /* why it gets no traffic, or NULL */
@@ -36,7 +38,7 @@ struct builder {
     struct view view;
     struct arena *arena;
     struct members sources, nodes, endpoints;
-    struct string_list balanced; /* the nodes that get the Service's TCP connections */
+    struct members proxies; /* only if the Service is balanced; else each node has one */
     bool is_local, is_unsteered, is_announced, has_usable_endpoint, has_defect;
     struct path_graph *graph;
 };
@@ -245,9 +247,10 @@ static bool is_in_box(const struct builder *b, const char *node, size_t box)
 
 static bool has_proxy_in_box(const struct builder *b, const char *node, size_t box)
 {
-    for (size_t i = 0; i < b->nodes.count; i++) {
-        if (b->nodes.items[i].box == box &&
-            (str_eq(b->nodes.items[i].node, node) || string_list_has(&b->balanced, node)))
+    const struct members *all = b->proxies.count > 0 ? &b->proxies : &b->nodes;
+
+    for (size_t i = 0; i < all->count; i++) {
+        if (all->items[i].box == box && str_eq(all->items[i].node, node))
             return true;
     }
     return false;
@@ -256,7 +259,7 @@ static bool has_proxy_in_box(const struct builder *b, const char *node, size_t b
 /* From all nodes of a box at once, so that the work does not grow with nodes times endpoints. */
 static struct path_link endpoint_link(const struct builder *b, size_t box, const struct member *to)
 {
-    size_t senders = b->is_local ? 1 : b->graph->boxes[TIER_NODE][box].members, results = 0;
+    size_t senders = b->is_local ? 1 : b->graph->boxes[TIER_PROXY][box].members, results = 0;
     struct path_link link = {0}, common = link_of(PATH_UNTESTED, to->untested);
 
     if (b->is_local && b->nodes.count > 0 && !has_proxy_in_box(b, to->node, box))
@@ -273,7 +276,7 @@ static struct path_link endpoint_link(const struct builder *b, size_t box, const
             continue;
         if (*e->node == '\0') {
             common = link_of_edge(b, e);
-        } else if (is_in_box(b, e->node, box)) {
+        } else if (b->proxies.count > 0 || is_in_box(b, e->node, box)) {
             merge(&link, link_of_edge(b, e));
             results++;
         }
@@ -406,6 +409,9 @@ static void add_endpoint(struct builder *b, const struct endpoint_slice *slice,
         (b->finding->ip.family != IP_NONE && m.ip.family != b->finding->ip.family))
         return;
     m.unusable = why_unready(b, e);
+    /* With publishNotReadyAddresses, only `serving` tells the state of the Pod. */
+    m.is_ready = m.unusable == NULL && e->ready != TRI_FALSE && e->serving != TRI_FALSE &&
+                 e->terminating != TRI_TRUE;
     if (m.port == 0 && (known->defect != NULL || known->partial_defect != NULL))
         m.defect = "targetPort not found";
     else if (b->graph->whole.state > PATH_PASSED &&
@@ -462,6 +468,7 @@ static void place(struct builder *b, enum path_tier tier, struct members *all, s
             boxes[m->box].title = m->title;
             boxes[m->box].detail = m->detail;
             boxes[m->box].members++;
+            boxes[m->box].ready += m->is_ready;
         }
     }
     if (all->count > max) {
@@ -506,26 +513,36 @@ static struct path_link why_no_node(const struct builder *b)
 
 static void draw_announcers(struct builder *b)
 {
-    struct path_box *nodes = b->graph->boxes[TIER_NODE], *proxies = b->graph->boxes[TIER_PROXY];
+    struct path_box *nodes = b->graph->boxes[TIER_NODE];
 
     if (b->sources.count == 0)
         add(&b->sources, (struct member){.title = "Clients", .detail = ""});
     rank_announcers(b);
     place(b, TIER_SOURCE, &b->sources, TIER_SOURCES_MAX, "peers");
     place(b, TIER_NODE, &b->nodes, TIER_NODES_MAX, "nodes");
-    b->graph->counts[TIER_PROXY] = b->graph->counts[TIER_NODE];
-    if (b->nodes.count == 0) {
+    if (b->nodes.count == 0)
         nodes[0] = (struct path_box){.title = "No node", .detail = "", .in = {why_no_node(b)}};
-        proxies[0] =
-            (struct path_box){.title = "Proxy", .detail = "", .in = {link_of(PATH_UNTESTED, NULL)}};
-    }
     for (size_t i = 0; i < b->nodes.count; i++) {
         const struct member *node = &b->nodes.items[i];
-        struct path_box *proxy = &proxies[node->box];
 
         for (size_t k = 0; k < b->sources.count; k++)
             merge(&nodes[node->box].in[b->sources.items[k].box],
                   network_link(b, &b->sources.items[k], node->title));
+    }
+}
+
+static void draw_proxies(struct builder *b)
+{
+    struct path_box *nodes = b->graph->boxes[TIER_NODE], *proxies = b->graph->boxes[TIER_PROXY];
+
+    b->graph->counts[TIER_PROXY] = b->graph->counts[TIER_NODE];
+    if (b->nodes.count == 0)
+        proxies[0] =
+            (struct path_box){.title = "Proxy", .detail = "", .in = {link_of(PATH_UNTESTED, NULL)}};
+    for (size_t i = 0; i < b->nodes.count; i++) {
+        const struct member *node = &b->nodes.items[i];
+        struct path_box *proxy = &proxies[node->box];
+
         merge(&proxy->in[node->box], proxy_link(b, node));
         proxy->detail = b->is_local ? "to local endpoints" : "to all endpoints";
         if (proxy->members++ > 0)
@@ -533,16 +550,71 @@ static void draw_announcers(struct builder *b)
         proxy->title =
             arena_printf(b->arena, "Proxy on %s",
                          nodes[node->box].members > 1 ? nodes[node->box].title : node->node);
-        if (b->balanced.count > 0) {
-            proxy->title =
-                arena_printf(b->arena, b->balanced.count > 1 ? "Proxies on %s" : "Proxy on %s",
-                             problem_names(b->balanced.items, b->balanced.count, b->arena));
-            proxy->detail = arena_printf(b->arena, "balanced by %s", node->title);
-        }
         if (!str_eq(node->node, node->title))
             proxy->detail = arena_printf(b->arena, "steered from %s", node->title);
     }
 }
+
+/* --- balanced Services --- */
+
+static void add_proxy(struct builder *b, const char *node, unsigned percent)
+{
+    const char *title = arena_printf(b->arena, "Proxy on %s", node);
+
+    if (find(&b->proxies, title) == NULL)
+        add(&b->proxies,
+            (struct member){.title = title,
+                            .detail = b->is_local ? "to local endpoints" : "to all endpoints",
+                            .node = node,
+                            .percent = percent});
+}
+
+static void collect_shares(struct builder *b)
+{
+    const struct node_shares shares = setup_shares(&b->view, b->arena);
+
+    for (size_t i = 0; i < shares.nodes.count && b->nodes.count > 0; i++)
+        add_proxy(b, shares.nodes.items[i], shares.percents[i]);
+    for (size_t i = 0; i < b->seen->bgp.count && b->proxies.count > 0; i++)
+        add_proxy(b, b->seen->bgp.items[i], 0);
+}
+
+/* Only the Layer 2 node balances. A probe of the IP does not show which proxy has accepted it. */
+static struct path_link share_link(const struct builder *b, const struct member *from,
+                                   const struct member *to)
+{
+    const bool balances = b->seen->layer2.count > 0 ? string_list_has(&b->seen->layer2, from->title)
+                                                    : str_eq(b->view.owner, from->title);
+    struct path_link link = tested(b, HOP_PROXY, to->node);
+
+    if (!str_eq(from->title, to->node) && (!balances || to->percent == 0))
+        return link_of(PATH_ABSENT, NULL);
+    if (link.state != PATH_ABSENT)
+        return link;
+    link = proxy_link(b, from);
+    return link.state > PATH_PASSED || b->proxies.count == 1 ? link : link_of(PATH_UNTESTED, NULL);
+}
+
+static void draw_shares(struct builder *b)
+{
+    struct path_box *boxes = b->graph->boxes[TIER_PROXY];
+    struct member *all = b->proxies.items;
+    unsigned percents[TIER_BOXES_MAX] = {0};
+
+    for (size_t i = 0; i < b->proxies.count; i++)
+        all[i].worst = tested(b, HOP_PROXY, all[i].node).state;
+    place(b, TIER_PROXY, &b->proxies, TIER_BOXES_MAX, "nodes");
+    for (size_t i = 0; i < b->proxies.count; i++) {
+        percents[all[i].box] += all[i].percent;
+        for (size_t k = 0; k < b->nodes.count; k++)
+            merge(&boxes[all[i].box].in[b->nodes.items[k].box],
+                  share_link(b, &b->nodes.items[k], &all[i]));
+    }
+    for (size_t i = 0; i < TIER_BOXES_MAX; i++)
+        boxes[i].share = percents[i] > 0 ? arena_printf(b->arena, "%u%%", percents[i]) : NULL;
+}
+
+/* --- the graph --- */
 
 static void draw_endpoints(struct builder *b)
 {
@@ -584,17 +656,22 @@ const struct path_graph *plan_path(const struct plan *p, const struct plan_steps
     };
 
     b.is_unsteered = setup_unsteered(&b.view, h->arena) != NULL;
-    b.balanced = setup_shares(&b.view, h->arena).nodes;
     b.graph->whole = link_of_probe(b.finding);
     if (b.finding->ip.family != IP_NONE)
         collect_announcers(&b);
     collect_hosts(&b);
     for (size_t i = 0; i < b.view.slices.count; i++)
         collect_endpoints(&b, &b.view.slices.items[i]->slice);
+    collect_shares(&b);
     draw_announcers(&b);
+    if (b.proxies.count > 0)
+        draw_shares(&b);
+    else
+        draw_proxies(&b);
     draw_endpoints(&b);
     free(b.sources.items);
     free(b.nodes.items);
+    free(b.proxies.items);
     free(b.endpoints.items);
     return b.graph;
 }

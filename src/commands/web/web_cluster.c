@@ -268,8 +268,13 @@ static void update(struct web_source *s)
 
 static struct announcers announcers(const struct web_source *s, size_t service, struct arena *a)
 {
-    return (struct announcers){plan_reporters(s->in.plan, service, OBJ_SERVICE_L2_STATUS, a),
-                               plan_reporters(s->in.plan, service, OBJ_SERVICE_BGP_STATUS, a)};
+    const struct plan *p = s->in.plan;
+    struct announcers by = {.bgp = plan_reporters(p, service, OBJ_SERVICE_BGP_STATUS, a)};
+
+    /* A node that waits for an interface reports the Service too. */
+    if (p->cfg == NULL || !p->l2[service].awaits_interface)
+        by.layer2 = plan_reporters(p, service, OBJ_SERVICE_L2_STATUS, a);
+    return by;
 }
 
 static void complete(const struct web_source *s, struct plan_steps *h)

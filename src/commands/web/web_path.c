@@ -24,8 +24,10 @@ static json_t *box_json(const struct path_box *box)
         if (box->in[i].state != PATH_ABSENT)
             json_array_append_new(links, link_json(&box->in[i], i));
     }
-    return json_pack("{s:o, s:o, s:I, s:o}", "title", json_text(box->title), "detail",
-                     json_text(box->detail), "members", (json_int_t)box->members, "links", links);
+    return json_pack("{s:o, s:o, s:I, s:I, s:s, s:o}", "title", json_text(box->title), "detail",
+                     json_text(box->detail), "members", (json_int_t)box->members, "ready",
+                     (json_int_t)box->ready, "share", box->share != NULL ? box->share : "", "links",
+                     links);
 }
 
 static bool is_session_down(const void *source, const char *node, const char *peer)
@@ -35,7 +37,7 @@ static bool is_session_down(const void *source, const char *node, const char *pe
 
 static json_t *path_json(const struct web_source *s, const struct plan_steps *h, struct ip ip)
 {
-    const struct announcers by = s->ops->announcers(s, (size_t)h->service, h->arena);
+    const struct announcers by = web_announcers(s, h);
     struct path_input seen = {{.ip = ip}, by.layer2, by.bgp, is_session_down, s};
     const struct path_graph *graph;
     json_t *tiers = json_array();

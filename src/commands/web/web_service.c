@@ -86,7 +86,7 @@ json_t *web_row(const struct web_source *s, size_t service)
     plan_explain_verdict(&h, p, p->allocations[service].service);
     s->ops->complete(s, &h);
     v = view_of(p, service, h.arena);
-    by = s->ops->announcers(s, service, h.arena);
+    by = web_announcers(s, &h);
     state = state_of(s, &h);
     row = json_pack("{s:o, s:s, s:o, s:o, s:o, s:o}", "key",
                     json_text(web_key(p, service, h.arena)), "state", state, "addresses",
@@ -212,6 +212,13 @@ static json_t *objects_of(const struct view *v, struct arena *a)
 
 /* --- the explanation --- */
 
+/* The rules for ping and for dead nodes matter to a user only if they have failed. */
+static bool is_detail(const struct plan_step *step)
+{
+    return step->shown == STEP_DETAIL ||
+           (str_eq(step->link, "rules") && (step->mark == MARK_OK || step->mark == MARK_INFO));
+}
+
 static json_t *steps_of(const struct plan_steps *h)
 {
     json_t *all = json_array();
@@ -224,7 +231,7 @@ static json_t *steps_of(const struct plan_steps *h)
                 all, json_pack("{s:s, s:s, s:s, s:o, s:b}", "link", explain_label(step), "mark",
                                explain_mark(step), "basis",
                                step->mark == MARK_UNKNOWN ? "-" : explain_basis(step), "text",
-                               json_text(step->text), "isDetail", step->shown == STEP_DETAIL));
+                               json_text(step->text), "isDetail", is_detail(step)));
     }
     return all;
 }

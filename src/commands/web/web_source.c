@@ -70,6 +70,13 @@ char *web_unquoted(const char *message)
     return xasprintf("%.*s... (`steellb check` prints the rest)", (int)len, message);
 }
 
+struct announcers web_announcers(const struct web_source *s, const struct plan_steps *h)
+{
+    if (!h->announced && !h->is_in_doubt)
+        return (struct announcers){0};
+    return s->ops->announcers(s, (size_t)h->service, h->arena);
+}
+
 void web_follow_announcers(const struct web_source *s, struct plan_steps *h)
 {
     const struct plan *p = s->in.plan;

@@ -88,3 +88,7 @@ char *web_dump_take(json_t *document_take);
 
 /* The Service with that index, also a part, as "namespace/name". */
 const char *web_key(const struct plan *p, size_t service, struct arena *a);
+
+/* The nodes that announce the Service. There are none if its verdict says so, although a node may
+ * still report it. */
+struct announcers web_announcers(const struct web_source *s, const struct plan_steps *h);

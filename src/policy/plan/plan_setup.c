@@ -61,6 +61,7 @@ struct node_shares setup_shares(const struct view *v, struct arena *a)
     t = decide_balance_targets(&v->plan->world, s, v->l2, s->addrs[0].family, a);
     shares.nodes.items = arena_calloc(a, t.nodes.count, sizeof(char *));
     shares.texts.items = arena_calloc(a, t.nodes.count, sizeof(char *));
+    shares.percents = arena_calloc(a, t.nodes.count, sizeof(*shares.percents));
     for (size_t i = 0; i < t.nodes.count; i++)
         total += t.is_fit[i] ? t.pods[i] : 0;
     for (size_t i = 0; total > 0 && i < t.nodes.count; i++) {
@@ -68,6 +69,7 @@ struct node_shares setup_shares(const struct view *v, struct arena *a)
 
         if (!t.is_fit[i])
             continue;
+        shares.percents[shares.nodes.count] = percent;
         shares.nodes.items[shares.nodes.count++] = t.nodes.items[i];
         shares.texts.items[shares.texts.count++] =
             arena_printf(a, "%s %u%%", t.nodes.items[i], percent);

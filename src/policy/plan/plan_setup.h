@@ -27,6 +27,7 @@ const char *setup_unbalanced(const struct view *v, struct arena *a);
 struct node_shares {
     struct string_list nodes;
     struct string_list texts; /* "elm 25%" */
+    unsigned *percents;
 };
 
 struct node_shares setup_shares(const struct view *v, struct arena *a);

@@ -179,6 +179,10 @@ export interface Box {
   detail: string;
   /** More than 1 for a summary, 0 for a placeholder. */
   members: number;
+  /** How many of them are ready endpoints. */
+  ready: number;
+  /** Of a balanced Service's connections, such as "25%"; or "". */
+  share: string;
   links: Link[];
 }
 
@@ -197,7 +201,7 @@ export interface Step {
   mark: "ok" | "attention" | "broken" | "unknown" | "info";
   basis: "read" | "predicted" | "observed" | "-";
   text: string;
-  /** `explain` shows it only with -v. */
+  /** It is hidden until the user asks for details. */
   isDetail: boolean;
 }
 

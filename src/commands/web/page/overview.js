@@ -66,7 +66,7 @@ function calm() {
   if (isFiltered() && problemCount() > 0) return notice("plain", "note", "None of the Services that match needs attention.");
   const untested = isPrediction() ? 0 : store.rows.filter((row) => row.state === "untested").length;
   if (untested) return notice("unsure", "unknown", `No problem is known, but ${count(untested, "Service is", "Services are")} untested.`);
-  return notice("good", "ok", isPrediction() ? "These manifests have no problem." : "Nothing needs attention.");
+  return notice("good", "ok", isPrediction() ? "These manifests have no problem." : "No problem was found.");
 }
 
 function attention() {
@@ -77,9 +77,10 @@ function attention() {
   const shown = byCause(rows).slice(0, ROWS);
   const href = filteredLink("services", { state: "attention" });
   const all = h("a.more", { href }, `All ${number(rows.length)} Services that need attention`);
+  const isCalm = problems.length + rows.length + warnings.length === 0;
   return h("section.attention", null,
-    heading(1, "Needs attention", totals()),
-    problems.length + rows.length + warnings.length === 0 && calm(),
+    heading(1, isCalm ? "Overview" : "Needs attention", totals()),
+    isCalm && calm(),
     h("ul", null, problems.map(({ text, summary }) =>
       h("li", null, notice("bad", "problem", summary?.cause ?? text, labelled("Next", summary?.next))))), moreProblems,
     h("ul", null, shown.map(group)), rows.length > ROWS && all,

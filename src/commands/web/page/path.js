@@ -20,18 +20,29 @@ const tone = (/** @type {Link} */ link) => STATES[link.state][0];
 const words = ({ state, text, tried, passed }) =>
   [text, tried > 0 && `${passed} of ${tried} succeeded`].filter(Boolean).join(", ") || STATES[state][1];
 
+/** What the objects say about a box, whether or not it was tested. @param {Box} box */
+function known({ members, ready, share }) {
+  if (share) return h("p.plain", null, icon("plain"), `${share} of connections`);
+  if (ready === 0) return false;
+  return h("p.good", null, icon("good"), ready < members ? `${ready} of ${members} ready` : "ready");
+}
+
 /** @param {Box} box @param {Box[]} senders */
-function boxItem({ title, detail, members, links }, senders) {
+function boxItem(box, senders) {
+  const { title, detail, members, links } = box;
   const sorted = [...links].sort((a, b) => rank(a) - rank(b));
+  const fact = known(box);
+  // Hops are tested only after a failure, so "not tested" would look like one. The line to the box still shows it.
+  const told = sorted.filter((link) => !fact || link.state !== "untested" || link.text);
   const kind = (/** @type {Link} */ link) => link.state + link.text;
-  const results = [...new Set(sorted.map(kind))].map((each) => {
+  const results = [...new Set(told.map(kind))].map((each) => {
     const same = sorted.filter((link) => kind(link) === each);
     const sum = same.reduce((a, b) => ({ ...a, tried: a.tried + b.tried, passed: a.passed + b.passed }));
     const from = same.length < senders.length && `from ${names(same.map((link) => senders[link.from].title))}: `;
     return h(`p.${tone(sum)}`, null, icon(tone(sum), STATES[sum.state][1]), h("span", null, from, words(sum)));
   });
   return h(`li.box.${sorted[0] ? tone(sorted[0]) : "alone"}${members > 1 ? ".many" : members ? "" : ".absent"}`, null,
-    h("b", null, title), h("small.line", null, detail), results,
+    h("b", null, title), h("small.line", null, detail), fact, results,
     senders.length > 0 && links.length === 0 && h("p.off", null, icon("off"), "not on an announcing node"));
 }
 
@@ -52,7 +63,7 @@ function wires(before, boxes) {
 
 /** @param {import("./documents.js").Path} path */
 function diagram({ address, probe, tiers }) {
-  const senders = [[], tiers[0], [], tiers[1]];
+  const senders = [[], tiers[0], [], tiers[2].some((box) => box.share) ? tiers[2] : tiers[1]];
   return h("div.card.path", { key: address },
     h("div.title", null, h("h3", null, address || "No IP"), badge(tone(probe), `Probe: ${words(probe)}`)),
     h("div.tiers", null, tiers.map((boxes, i) => [

@@ -47,10 +47,11 @@ function stepsSection({ key, steps }) {
     redraw();
   };
   return h("section", null,
-    heading(2, "Checks", steps.some((step) => step.isDetail) && h("button", { onclick }, showsDetails ? "Hide details" : "Show details")),
+    heading(2, "Checks", h("button", { onclick }, showsDetails ? "Hide details" : "Show details")),
     h("div.card", null,
       h("ol.steps", null, shown.map(({ link: name, mark, basis, text }) =>
-        h(`li.${TONES[mark]}`, null, icon(TONES[mark], mark), h("b", null, name), h("span", null, prose(text)), h("small", null, basis)))),
+        h(`li.${TONES[mark]}`, null, icon(TONES[mark], mark), h("b", null, name), h("span", null, prose(text)),
+          showsDetails && h("small", null, basis)))),
       more));
 }
 
