@@ -14,6 +14,7 @@ os.environ.setdefault("STEELLB", str(ROOT / "build" / "src" / "steellb"))
 
 import scene  # noqa: E402
 from lab import browser, netns  # noqa: E402
+from lab.cluster import NAMESPACE  # noqa: E402
 from lab.plane import build_lab  # noqa: E402
 from page import Page  # noqa: E402
 
@@ -63,6 +64,17 @@ def take(cluster, web, page, folder):
         save(page, folder / "service.png", ".paths")
 
 
+def take_healthy(cluster, page, folder):
+    for key in scene.BROKEN, scene.PENDING:
+        cluster.admin.delete("Service", *reversed(key.split("/")))
+    cluster.admin.delete("BGPPeer", "tor-b", NAMESPACE)
+    page.resize(WIDTH, 1600)
+    page.go("")
+    page.until_text("Overview", "h1")
+    page.until_text("8 healthy", ".totals")
+    save(page, folder / "healthy.png", ".pool", margin=10)
+
+
 def main():
     if reason := browser.missing() or scene.missing():
         sys.exit(f"cannot make the pictures: {reason}")
@@ -72,6 +84,7 @@ def main():
         build_lab(net)
         with scene.built(net) as cluster, cluster.web() as web, Page(net, "plane") as page:
             take(cluster, web, page, folder)
+            take_healthy(cluster, page, folder)
 
 
 if __name__ == "__main__":
