@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The first view: totals, what needs attention, and the beginning of the map, the pools and the peers.
+// The first view: totals, problems, the map, pools and peers.
 import { h } from "./dom.js";
 import { filteredRows, isFiltered, needsAttention } from "./filter.js";
 import { count, number } from "./format.js";

@@ -20,11 +20,10 @@ const tone = (/** @type {Link} */ link) => STATES[link.state][0];
 const words = ({ state, text, tried, passed }) =>
   [text, tried > 0 && `${passed} of ${tried} succeeded`].filter(Boolean).join(", ") || STATES[state][1];
 
-/** What the objects say about a box, whether or not it was tested. @param {Box} box */
+/** @param {Box} box */
 function known({ members, ready, share }) {
   if (share) return h("p.plain", null, icon("plain"), `${share} of connections`);
-  if (ready === 0) return false;
-  return h("p.good", null, icon("good"), ready < members ? `${ready} of ${members} ready` : "ready");
+  return ready > 0 && h("p.good", null, icon("good"), ready < members ? `${ready} of ${members} ready` : "ready");
 }
 
 /** @param {Box} box @param {Box[]} senders */
@@ -32,7 +31,7 @@ function boxItem(box, senders) {
   const { title, detail, members, links } = box;
   const sorted = [...links].sort((a, b) => rank(a) - rank(b));
   const fact = known(box);
-  // Hops are tested only after a failure, so "not tested" would look like one. The line to the box still shows it.
+  // "not tested" would look like a fault.
   const told = sorted.filter((link) => !fact || link.state !== "untested" || link.text);
   const kind = (/** @type {Link} */ link) => link.state + link.text;
   const results = [...new Set(told.map(kind))].map((each) => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// One Service: its traffic path, the steps of `explain`, its history, and its configuration.
+// One Service: its traffic path, checks, history and configuration.
 import { backend } from "./backend.js";
 import { h } from "./dom.js";
 import { message, names } from "./format.js";
