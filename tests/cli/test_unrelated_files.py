@@ -137,7 +137,8 @@ def test_ciphertext_is_not_printed(steellb, repository):
     release = {"apiVersion": KINDS["HelmRelease"], "kind": "HelmRelease", "metadata": {"name": "a"},
                "spec": {"values": {"loadBalancerIP": CIPHERTEXT}}}
     hidden = {"metadata": {"name": CIPHERTEXT, "namespace": CIPHERTEXT}, "sops": {}}
-    files = {"all.sops.yaml": {"apiVersion": CIPHERTEXT, "kind": CIPHERTEXT, **hidden}, "pool.sops.yaml": pool("a", "192.0.2.8/29") | hidden,
+    files = {"all.sops.yaml": {"apiVersion": CIPHERTEXT, "kind": CIPHERTEXT, **hidden},
+             "pool.sops.yaml": pool("a", "192.0.2.8/29") | hidden,
              "release.sops.yaml": release | hidden, "values.sops.yaml": release,
              "namespace.sops.yaml": {"apiVersion": "v1", "kind": "Namespace", **hidden}}
     root = repository(files)
