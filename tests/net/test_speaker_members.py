@@ -62,6 +62,13 @@ def log_of(speakers, name):
         return [json.loads(line) for line in f if line.endswith("\n")]
 
 
+def test_a_speaker_that_is_not_running_yet_is_no_error(speakers):
+    speakers["oak"][2].put("nodes", node("ash"))
+    speakers["oak"][2].put("pods", pod("ash", "198.18.0.103"))
+    lines = until(lambda: [e for e in log_of(speakers, "oak") if e["msg"] == "partial join"], 30, "the join ends")
+    assert {e["level"] for e in lines} == {"info"}
+
+
 def test_a_list_that_fails_is_soon_read_again(speakers):
     """Without the Pod list, each speaker announces every address."""
     def knows(name, other):

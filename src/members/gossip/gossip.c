@@ -445,12 +445,13 @@ static void session_send(struct gossip_session *s, const struct gossip_action *a
                   F_S("cause", strerror(errno)));
 }
 
+/* Speakers do not start at the same moment, so a partial join is normal. It is repeated. */
 static void log_join_done(const struct gossip_action *a)
 {
     if (a->count == a->expected)
         log_info("memberlist join successfully", F_U("nodes", a->count));
     else
-        log_error("partial join", F_U("joined", a->count), F_U("expected", a->expected));
+        log_info("partial join", F_U("joined", a->count), F_U("expected", a->expected));
 }
 
 static void log_peer(struct gossip_session *s, const struct gossip_action *a, const char *message)
