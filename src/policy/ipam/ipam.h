@@ -93,6 +93,9 @@ struct ipam_tried {
     const char *pool; /* NULL for IPAM_TRY_SINGLE_STACK */
     enum ipam_try why;
     enum ip_family family; /* IP_NONE: either would suffice */
+    /* In a full pool, what the Service could have had otherwise: */
+    struct ip spared;                  /* a free address that belongs to a node, or IP_NONE */
+    const struct ipam_reason *refusal; /* one with its sharing key, or a reserved one; or NULL */
 };
 
 enum { IPAM_TRIED_MAX = 5, IPAM_NAMES_MAX = 10 }; /* in one message */

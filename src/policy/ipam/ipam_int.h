@@ -276,6 +276,11 @@ NODISCARD enum ipam_code claim_may_have(const struct ipam *m, const struct claim
  * after it has found that the address is free or can be shared. */
 bool claim_may_choose(const struct ipam *m, const struct claim *c, struct ip ip, size_t pool);
 
+/* ipam_misses.c: sets `spared` and `refusal` for a pool without an address. Requires claim_resolve.
+ */
+void claim_find_misses(const struct ipam *m, const struct claim *c, size_t pool, struct arena *a,
+                       struct ipam_tried *t);
+
 /* ipam_spans.c */
 void ipam_pool_capacity(struct pool_state *ret, const struct pool *p);
 void spans_init(struct ipam *m, struct snapshot *cfg); /* takes a reference to it */

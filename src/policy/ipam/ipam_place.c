@@ -183,7 +183,7 @@ static size_t select_ips(struct ip ret[IPAM_MAX_ADDRS], const struct claim *c, s
 /* --- why a pool was rejected --- */
 
 static struct ipam_tried lacks(const struct ipam *m, size_t pool, const struct claim *c,
-                               enum ip_family family)
+                               enum ip_family family, struct arena *a)
 {
     struct ipam_tried t = {
         .pool = m->cfg->pools[pool].name, .why = IPAM_TRY_FULL, .family = family};
@@ -192,19 +192,20 @@ static struct ipam_tried lacks(const struct ipam *m, size_t pool, const struct c
         t.why = IPAM_TRY_NO_FAMILY;
     else if (!str_empty(c->sharing))
         t.why = IPAM_TRY_NOT_SHAREABLE;
+    claim_find_misses(m, c, pool, a, &t);
     return t;
 }
 
 static struct ipam_tried why_not_enough(const struct ipam *m, size_t pool, const struct claim *c,
-                                        struct found f)
+                                        struct found f, struct arena *a)
 {
     if (c->families == STACK_DUAL && c->policy == POLICY_SINGLE)
         return (struct ipam_tried){.why = IPAM_TRY_SINGLE_STACK};
     if (c->families != STACK_DUAL)
-        return lacks(m, pool, c, c->families == STACK_V4 ? IP_V4 : IP_V6);
+        return lacks(m, pool, c, c->families == STACK_V4 ? IP_V4 : IP_V6, a);
     if (c->policy == POLICY_PREFER)
-        return lacks(m, pool, c, IP_NONE);
-    return lacks(m, pool, c, has(f.v4) ? IP_V6 : IP_V4);
+        return lacks(m, pool, c, IP_NONE, a);
+    return lacks(m, pool, c, has(f.v4) ? IP_V6 : IP_V4, a);
 }
 
 static void reason_add_tried(struct ipam_reason *r, struct arena *a, struct ipam_tried t)
@@ -261,10 +262,10 @@ static struct ipam_reason why_no_selection(const struct ipam *m, size_t pool, co
         .code = IPAM_POOL_LACKS_FAMILY, .pool = name, .family = stack_name(c->families)};
 
     if (!has(f.v4) && !has(f.v6))
-        return (struct ipam_reason){.code = IPAM_POOL_EXHAUSTED, .pool = name};
-    if (c->families != STACK_DUAL)
-        return why_missing(why_not_enough(m, pool, c, f), (struct ip){0}, a);
-    reason_add_tried(&r, a, why_not_enough(m, pool, c, f));
+        r = (struct ipam_reason){.code = IPAM_POOL_EXHAUSTED, .pool = name};
+    else if (c->families != STACK_DUAL)
+        return why_missing(why_not_enough(m, pool, c, f, a), (struct ip){0}, a);
+    reason_add_tried(&r, a, why_not_enough(m, pool, c, f, a));
     return r;
 }
 
@@ -320,7 +321,7 @@ static enum ipam_code refuse_all(const struct ipam *m, const struct claim *c, st
 
     for (size_t i = 0; n < IPAM_TRIED_MAX && (i = scopes_next(m, service, i)) < end; i++)
         tried[n++] =
-            why_not_enough(m, m->ranking[i], c, search_pool(m, m->ranking[i], c, c->families));
+            why_not_enough(m, m->ranking[i], c, search_pool(m, m->ranking[i], c, c->families), a);
     for (size_t i = 0; n < IPAM_TRIED_MAX && i < end; i++) {
         const struct pool *p = &m->cfg->pools[m->ranking[i]];
 
@@ -527,7 +528,7 @@ enum ipam_code claim_second_family(struct ipam *m, const struct claim *c, struct
     if (!has_any(f))
         f = search_pool(m, pool, &in_pool, stack_of_family(missing));
     if (!has_any(f))
-        return ipam_refuse(why, why_missing(lacks(m, pool, c, missing), held, a));
+        return ipam_refuse(why, why_missing(lacks(m, pool, &in_pool, missing, a), held, a));
     pair[1] = missing == IP_V4 ? f.v4 : f.v6;
     return claim_assign(m, &in_pool, pair, 2, a, why);
 }

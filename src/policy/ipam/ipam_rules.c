@@ -51,6 +51,8 @@ static enum ipam_code refuse_identity(const struct ipam *m, const struct claim *
     return ipam_refuse(
         why, (struct ipam_reason){.code = IPAM_SHARING_KEY_IN_USE,
                                   .text = c->owner,
+                                  .addrs = copy_ips(a, &ip, 1),
+                                  .addr_count = 1,
                                   .names = others,
                                   .names_more = count - named,
                                   .rule = broken_rule(c, holders[0]->groups[GROUP_OF_BACKENDS])});

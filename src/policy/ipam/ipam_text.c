@@ -398,7 +398,8 @@ const char *ipam_remedy(enum ipam_code code)
 void ipam_reason_text(struct text *t, const struct ipam_reason *r)
 {
     add_sentence(t, r);
-    add_tried(t, r);
+    if (r->code != IPAM_POOL_EXHAUSTED) /* its sentence names the pool already */
+        add_tried(t, r);
 }
 
 /* --- events --- */

@@ -2,6 +2,7 @@ lib_ipam = static_library('ipam',
   files(
     'ipam.c',
     'ipam_converge.c',
+    'ipam_misses.c',
     'ipam_node_list.c',
     'ipam_nodes.c',
     'ipam_outsiders.c',
