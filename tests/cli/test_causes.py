@@ -21,6 +21,7 @@ NAMESPACE = "metallb-system"
 IPS = {"elm": "192.0.2.1", "fir": "192.0.2.2", "oak": "192.0.2.3"}
 VIP = "192.0.2.240"
 APP = {"app": "web"}
+EARLIER_METALLB = "Note:  MetalLB 0.14.0 to 0.14.4 would not announce this Service."
 
 
 class SelectingHandler(Handler):
@@ -29,6 +30,8 @@ class SelectingHandler(Handler):
         if "labelSelector" in query:
             key, value = query["labelSelector"].split("=")
             document["items"] = [o for o in document["items"] if o["metadata"]["labels"].get(key) == value][:int(query.get("limit", 500))]
+        if "/namespaces/default/pods" in self.path and "items" in document:
+            document["items"] = [o for o in document["items"] if o["metadata"].get("namespace") == "default"]
         if f"/namespaces/{NAMESPACE}/l2advertisements" in self.path and "items" in document:
             document["items"] = [o for o in document["items"] if o["metadata"].get("namespace") != "default"]
         super().answer(403 if any(word in self.path for word in self.server.forbidden) else status, document)
@@ -158,9 +161,55 @@ def test_the_web_ui_shows_a_starting_pod(cluster, binary, tmp_path):
 def test_a_published_pod_that_does_not_serve_yet_is_starting(cluster, cause):
     publish_before_serving(cluster, cause)
     cluster.expect("untested", "its Pods are starting", "publishNotReadyAddresses")
-    assert ["MetalLB 0.14.0" in cluster.ask("explain", "web", *flags).out for flags in ((), ("-v",))] == [False, True]
+    assert cluster.ask("explain", "web").out.splitlines()[3:] == [EARLIER_METALLB]
+    assert "0.13.12, 0.14.5 and SteelLB" in cluster.ask("explain", "web", "-v").out
     status = cluster.ask("status")
     assert status.status == 0 and "its Pods are starting" in status.out
+
+
+def test_a_published_pod_that_answers_before_it_is_ready(cluster):
+    publish_before_serving(cluster, "accepted")
+    first, *rest = cluster.ask("explain", "web").out.splitlines()
+    assert first.endswith(", and answers, but its Pods are not ready.") and rest == [EARLIER_METALLB]
+
+
+def test_a_healthy_service_has_one_line(cluster):
+    """Earlier releases of MetalLB would not count its endpoint, and it admits only some clients."""
+    cluster.service(loadBalancerSourceRanges=["203.0.113.0/24"])
+    leaving = endpoints("web", ["elm"])
+    leaving["endpoints"][0]["conditions"] = {"ready": False, "serving": True, "terminating": True}
+    cluster.api.put("endpointslices", leaving)
+    assert cluster.ask("explain", "web").out == f"default/web is announced: {VIP} by {cluster.owner} on Layer 2, and answers.\n"
+    details = cluster.ask("explain", "web", "-v").out
+    assert "MetalLB up to 0.13.12" in details and "203.0.113.0/24" in details
+
+
+def test_the_status_of_a_large_cluster_fits_on_a_screen(cluster):
+    for name in (*IPS, *(f"node-{i}" for i in range(30))):
+        speaker = pod(f"speaker-{name}", name)
+        cluster.api.put("nodes", node(name))
+        cluster.api.put("pods", {**speaker, "status": ready("True")})
+        cluster.report(name, version="1.2.3")
+    cluster.api.put("ipaddresspools", *(pool(f"pool-{i}", f"198.51.100.{i}/32") for i in range(12)))
+    for i in range(12):
+        cluster.service(f"idle-{i}", f"198.51.100.{i}", nodes=())
+    cluster.put("deployments", "web", replicas=0, template={"metadata": {"labels": APP}})
+    cluster.api.delete("services", "web", "default")
+    status, whole = cluster.ask("status"), cluster.ask("status", "-v").out
+    print(status.out)
+    lines = status.out.splitlines()
+    assert status.status == 0 and len(lines) <= 23 and max(map(len, lines)) <= 80
+    assert status.out.count("1.2.3") == 1 and speaker["spec"]["containers"][0]["image"] not in status.out
+    assert "note: default/idle-0: Deployment web is scaled to zero" in lines
+    assert all(f"more {what} (-v lists all)" in status.out for what in ("nodes", "pools", "notes"))
+    assert all(word in whole for word in ("node-29", "pool-11", "idle-11", "scale it up", "IMAGE")) and "lists all" not in whole
+
+
+def test_status_shows_images_that_differ(cluster):
+    other = pod("speaker-fir", "fir")
+    other["spec"]["containers"][0]["image"] = "registry.example/steellb:2"
+    cluster.api.put("pods", {**other, "status": ready("True")})
+    assert "registry.example/steellb:2" in cluster.ask("status").out
 
 
 def test_unexpected_announcer_with_a_gossip_failure(cluster):
@@ -223,7 +272,9 @@ def test_a_slice_with_another_port_name(cluster):
 def test_source_ranges_and_annotations(cluster):
     cluster.service(loadBalancerSourceRanges=["203.0.113.0/24"], annotations={"metallb.io/loadBalancerIP": VIP})
     cluster.report(cluster.prober, "resolved")
-    assert cluster.expect("untested", "203.0.113.0/24", "metallb.io/loadBalancerIP is unknown") in cluster.ask("status").out
+    assert cluster.expect("untested", "203.0.113.0/24", "metallb.io/loadBalancerIP is unknown") in cluster.ask("status", "-v").out
+    assert "\nnote: default/web: annotation metallb.io/loadBalancerIP is unknown, and has no effect\n" in cluster.ask("status").out
+    assert cluster.ask("explain", "web").out.endswith("did you mean metallb.io/loadBalancerIPs?\n")
 
 
 def test_possible_causes_need_a_failed_probe(cluster):
@@ -236,6 +287,31 @@ def test_possible_causes_need_a_failed_probe(cluster):
     assert cluster.expect("healthy").endswith("and answers")
     cluster.report(cluster.prober, "silent")
     cluster.expect("broken", "NetworkPolicy deny; ", f"kube-proxy on {cluster.owner} is not ready")
+
+
+@pytest.mark.parametrize(("rule", "is_blamed"), [
+    ({}, False), ({"ports": [{"port": 8080}]}, False), ({"ports": [{"port": "http"}]}, False), ({"ports": [{"protocol": "TCP"}]}, False),
+    ({"ports": [{"port": 8000, "endPort": 9000}]}, False), ({"from": [{"ipBlock": {"cidr": "0.0.0.0/0"}}]}, False),
+    ({"ports": [{"port": 80}]}, True), ({"ports": [{"port": 8080, "protocol": "UDP"}]}, True), ({"ports": [{"port": "other"}]}, True),
+    ({"from": [{"podSelector": {}}]}, True), ({"from": [{"ipBlock": {"cidr": "0.0.0.0/0", "except": ["192.0.2.0/24"]}}]}, True)])
+def test_a_policy_that_admits_everybody_is_not_blamed(cluster, rule, is_blamed):
+    cluster.service(ports=[{"port": 80, "targetPort": 8080}])
+    cluster.pod(ports=[{"name": "http", "containerPort": 8080, "protocol": "TCP"}])
+    cluster.put("networkpolicies", "deny", podSelector={}, policyTypes=["Ingress"])
+    cluster.put("networkpolicies", "chart", podSelector={"matchLabels": APP}, policyTypes=["Ingress"], ingress=[rule])
+    cluster.report(cluster.prober, "silent", finding={"problem": ["node-drops", "oak", VIP]})
+    assert ("selected by NetworkPolicy" in cluster.expect("broken")) == is_blamed
+
+
+@pytest.mark.parametrize(("seen", "code"), [
+    ("node-firewall", "node-firewall"), ("firewall-rejects", "firewall-rejects"), ("node-without-rules", "node-without-rules"),
+    ("node-rejects", "network-policy"), ("pod-silent", "network-policy")])
+def test_a_guess_only_fills_in_what_was_not_observed(cluster, seen, code):
+    """Some network plugins enforce a policy with an ICMP error that does not name a firewall."""
+    cluster.pod()
+    cluster.put("networkpolicies", "deny", podSelector={}, policyTypes=["Ingress"])
+    cluster.report(cluster.prober, "rejected", finding={"problem": [seen, "oak", "80"]})
+    assert cluster.ask("explain", "web", "-o", "json").json["summary"]["code"] == code
 
 
 def test_a_dual_stack_pod_counts_once(cluster):
@@ -466,6 +542,30 @@ def sessions_down(cluster, nodes, address, why):
                        annotations={"steellb.io/interfaces": f"speaker-{name}\neth0 {IPS[name]}/24\n"})
 
 
+def ended_by_router(number):
+    return lambda cluster: sessions_down(cluster, ["fir"], "192.0.2.254", "peer sent " + number)
+
+
+def other_protocol(cluster, target, *more):
+    cluster.service(ports=[{"port": 80, "targetPort": target}, *more])
+    cluster.pod(ports=[{"name": "vpn", "containerPort": 51820, "protocol": "UDP"}, {"containerPort": 9090, "protocol": "TCP"}])
+    cluster.report(cluster.prober, "refused")
+
+
+def pod_elsewhere(cluster):
+    cluster.service(nodes=())
+    cluster.api.put("pods", pod("web-1", "elm", labels=APP, namespace="shop"))
+    remove(cluster, "servicel2statuses")
+
+
+def endpoint_without_node(cluster):
+    cluster.service(externalTrafficPolicy="Local")
+    made = endpoints("web", ["elm"])
+    del made["endpoints"][0]["nodeName"]
+    cluster.api.put("endpointslices", made)
+    remove(cluster, "servicel2statuses")
+
+
 def many_nodes(cluster):
     """Each of three reasons excludes 100 nodes."""
     excluded = {"node.kubernetes.io/exclude-from-external-load-balancers": ""}
@@ -509,6 +609,18 @@ def unschedulable(cluster):
     (lambda c: sessions_down(c, list(IPS), "198.51.100.1", "no route to host"), "(no route to host)", "allow eBGP multihop on it"),
     (lambda c: sessions_down(c, list(IPS), "198.51.100.1", "peer has AS 65001, expected 65010"), "65001, expected 65010", "peerASN"),
     (lambda c: sessions_down(c, list(IPS), "192.0.2.254", "so " * 40 + "peer has AS 65001, expected 65010"), "65001, expected 65010", "AS"),
+    (lambda c: sessions_down(c, ["fir"], "192.0.2.254", "peer has AS 65001, expected 65010"), "expected 65010", "Set peerASN"),
+    (ended_by_router("0x0601 (maximum number of prefixes reached): data 00010100000002"), "number of prefixes", "raise the prefix limit"),
+    (ended_by_router("0x0609 (hard reset): 0x0602 (administrative shutdown)"), "shutdown", "enable this neighbor again"),
+    (ended_by_router("0x0206 (unacceptable hold time)"), "hold time", "Raise holdTime"),
+    (ended_by_router("0x0202 (bad peer AS): peer rejects our AS 64512"), "bad peer AS", "Set myASN"),
+    (ended_by_router("0x0605 (connection rejected)"), "connection rejected", "add the node as a neighbor"),
+    (ended_by_router("0x0501 (unexpected message in OpenSent)"), "unexpected message", "read its log"),
+    (lambda c: other_protocol(c, 51820), "51820/TCP of its Pods, but they declare 51820/UDP", "Set protocol: UDP"),
+    (lambda c: other_protocol(c, "vpn"), "they declare vpn/UDP", "Set protocol: UDP"),
+    (lambda c: other_protocol(c, 51820, {"port": 80, "targetPort": 51820, "protocol": "UDP"}), "51820/UDP", "Remove the TCP port"),
+    (pod_elsewhere, "but Pod web-1 in namespace shop has them", "create the Service in namespace shop"),
+    (endpoint_without_node, "have no nodeName", "Set nodeName"),
     (many_nodes, "No node is eligible: 100 nodes without a live speaker", "label"),
     (many_pods, "gets no reply from endpoint 198.18.254.2:80 on fir and others", "Check the Pod"),
     (unschedulable, "cannot be scheduled (0/900 nodes are available: 3 are full", "kubectl describe pod")])
@@ -529,6 +641,16 @@ def test_status_names_the_cause_that_all_services_of_a_hop_have(cluster, other, 
                                                      "service": "default/wiki", "address": "192.0.2.241"})
     [found] = cluster.ask("status", "-o", "json").json["causes"]
     assert cause in found["summary"]["cause"]
+
+
+def test_routes_without_a_session_do_not_count(cluster):
+    sessions_down(cluster, list(IPS), "192.0.2.254", "connection refused")
+    cluster.api.put("bgppeers", bgp_peer("spine", "192.0.2.253"))
+    for name in IPS:
+        cluster.api.put("servicebgpstatuses", {
+            "apiVersion": "metallb.io/v1beta1", "kind": "ServiceBGPStatus", "metadata": {"name": name, "namespace": NAMESPACE},
+            "status": {"node": name, "serviceName": "web", "serviceNamespace": "default", "peers": ["spine", "tor"]}})
+    assert "by BGP with 3 of 6 routes" in cluster.ask("explain", "web").out
 
 
 def test_an_untested_service_has_a_next_step(cluster):

@@ -115,6 +115,8 @@ def test_publish_not_ready_addresses(steellb, write):
         "MetalLB 0.14.0 to 0.14.4 would not have announced this Service: its 1 endpoint is ready only because of "
         "publishNotReadyAddresses (ready, but not serving); 0.13.12, 0.14.5 and SteelLB announce it."
     )
+    lines = steellb("explain", "web", "-f", path).out.splitlines()
+    assert lines[0].endswith("its Pods are starting.") and lines[3] == "Note:  MetalLB 0.14.0 to 0.14.4 would not announce this Service."
 
 
 def test_pending(steellb, write):
@@ -383,7 +385,7 @@ def test_a_gateway_of_nginx_with_addresses(steellb, write):
 
 
 @pytest.mark.parametrize("spec, remedy", [
-    ({"loadBalancerIP": "198.18.0.1"}, "; request an address of a pool, or add this one to an IPAddressPool"),
+    ({"loadBalancerIP": "198.18.0.1"}, "(home has 192.0.2.0/28), or add this one to an IPAddressPool"),
     ({"loadBalancerIP": "2001:db8::1"}, "; request one valid address for each of its ipFamilies, or none"),
 ])
 def test_the_verdict_of_a_service_without_an_address_has_the_remedy(steellb, write, spec, remedy):

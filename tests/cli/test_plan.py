@@ -322,7 +322,7 @@ def test_what_earlier_releases_did(steellb, write, conditions, publish, sentence
         slices,
     )
     assert sentence in steellb("plan", "-f", path).out
-    assert sentence in steellb("explain", "web", "-f", path).out
+    assert sentence in steellb("explain", "web", "-v", "-f", path).out
 
 
 def test_control_characters_stay_out(steellb, write):

@@ -73,6 +73,12 @@ CASES = {
     "hung-application": Case("broken", ["requests get no response from Pod web-{owner}"], "", True, LOCAL),
     "syn-rate-limit": Case("healthy", [", and answers"],
                            "{owner} arrives ip daddr {ip} tcp flags syn limit rate over 60/second burst 20 packets drop", True),
+    # If the node limits its ICMP errors just then, the verdict is that of a firewall that drops the packets.
+    "firewall-rejects": Case("broken", ["the firewall of {owner}"], "{owner} passes tcp dport {port} reject with icmpx admin-prohibited"),
+    "firewall-drops": Case("broken", ["it can connect to the Service itself"], "{owner} passes tcp dport {port} drop"),
+    "proxy-without-rules": Case("broken", ["so its kube-proxy has no rules"],
+                                "{owner} arrives ip daddr {ip} notrack; add chain inet t raw {{ type filter hook output priority -300; }}; "
+                                "add rule inet t raw ip daddr {ip} notrack"),
 }
 
 
@@ -258,6 +264,7 @@ ALONE = {
     "filtered": ("198.18.0.2", "drop", {}, "broken", "is not reachable at 198.18.0.2"),
     "excluded": ("198.18.0.4", "", {"loadBalancerSourceRanges": ["198.51.100.0/24"]}, "untested", "IP 198.18.1.2 is not in loadBalancer"),
     "blocked": ("198.18.0.5", "ip saddr 198.18.1.2 drop", {}, "untested", "no node saw a packet of this machine"),
+    "docker": ("203.0.113.253", "", {}, "broken", "to its interface docker7, but it reaches node elm through eth0"),
     "one-way": ("198.18.0.3", "ip saddr 198.18.1.2 tcp flags & syn == 0 drop", {}, "broken", "the routing is asymmetric"),
 }
 
@@ -266,6 +273,8 @@ def test_the_machine_that_runs_explain_is_the_only_client(lab):
     lab.net.veth("client", "eth1", "plane", "client")
     lab.net.run("plane", "ip", "link", "set", "client", "master", "mgmt")
     address(lab.net, "client", "eth1", "192.0.2.50/24")
+    lab.net.bridge("client", "docker7")
+    lab.net.run("client", "ip", "route", "add", ALONE["docker"][0], "dev", "docker7")
     for name, (ip, rule, more, _, _) in ALONE.items():
         if rule:
             lab.net.run("router", "nft", f"add rule inet t passes ip daddr {ip} {rule}")
@@ -275,7 +284,8 @@ def test_the_machine_that_runs_explain_is_the_only_client(lab):
         said = dict(zip(ALONE, threads.map(lambda name: lab.explain(name, ns="client"), ALONE), strict=True))
     for name, (_, _, _, state, words) in ALONE.items():
         assert (said[name]["state"], said[name]["status"]) == (state, state == "broken") and words in said[name]["verdict"], said[name]
-    quiet = ("alone", "unused-port", "starting", "excluded", "blocked", "one-way")
+    assert said["alone"]["verdict"].endswith("and answers this machine")
+    quiet = ("docker", "alone", "unused-port", "starting", "excluded", "blocked", "one-way")
     assert [e["message"] for e in lab.plane.admin.list("Event") if e["type"] == "Warning" and e["involvedObject"]["name"] in quiet] == []
     assert [a for name in NODES for a in ask(f"{lab.net.folder}/{name}.sock")["asking"]
             if a["cause"] in ("silent", "refused", "degraded") and a["address"] in [ALONE[n][0] for n in quiet]] == []

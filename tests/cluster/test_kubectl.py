@@ -48,7 +48,7 @@ class Lab:
 
     def __init__(self, net, plane, folder):
         self.net, self.plane, self.admin, self.folder = net, plane, plane.admin, folder
-        self.speakers = {}
+        self.speakers, self.first_logs = {}, ""
         self.program = folder / "kubectl-steellb"
         self.program.symlink_to(binary())
 
@@ -60,10 +60,11 @@ class Lab:
         key = self.folder / "key"
         key.mkdir()
         (key / "secretkey").write_text("c2VjcmV0")
-        STEELLB.controller(self.plane)
+        controller = STEELLB.controller(self.plane)
         for name in NODES:
             self.start_speaker(name)
         self.serve("web")
+        self.first_logs = "".join(program.log() for program in (controller, *self.speakers.values()))
 
     def start_speaker(self, name):
         self.speakers[name] = STEELLB.speaker(self.plane, self.net, name, MANAGEMENT[name], gossip=True, key_folder=self.folder / "key")
@@ -265,6 +266,11 @@ def test_secrets_are_not_read(running, viewer):
 
 # --- status ---
 
+def test_a_normal_start_logs_no_error(running):
+    assert '"level":"info"' in running.first_logs
+    assert [line for line in running.first_logs.splitlines() if '"level":"error"' in line] == []
+
+
 def test_status(running, viewer):
     until(lambda: "all speakers see" in running.ask("status").out, PATIENCE, "the speakers have reported")
     answer = running.ask("status", config=viewer)
@@ -274,12 +280,12 @@ def test_status(running, viewer):
     assert lines[-2].startswith("note: IPAddressPool home: no node that announces it has an address in its network")
     ours = json.loads(subprocess.check_output([binary(), "version", "--json"]))
     version = ours["steellb"] + (f" ({ours['commit']})" if ours["commit"] else "")
-    assert lines[5:11] == ["controller      1 ready, none.invalid/none", f"speakers        3 of version {version}",
+    assert lines[5:11] == ["controller      1 ready", f"speakers        3 of version {version}",
                            "gossip          all speakers see each other", "fast detection  in effect",
                            "pool            home: 1 of 16 addresses in use",
                            "features        connection-forwarding is not enabled on elm"]
     assert [line.split()[:2] for line in lines[1:4]] == [[n, "ready"] for n in sorted(NODES)]
-    assert max(len(line) for line in lines if not line.startswith("note: ")) <= WIDTH
+    assert max(len(line) for line in lines) <= WIDTH
     found = running.ask("status", "-o", "json", config=viewer).json
     assert (found["kind"], found["version"], found["problems"]) == ("ClusterStatus", 1, [])
     owner = natural_owner(running.address("web"), NODES)
@@ -326,7 +332,7 @@ def test_status_of_long_names_and_troubles(running):
         answer = running.ask("status")
         assert answer.status == 1 and max(map(len, answer.out.split("\n\n")[0].splitlines())) <= WIDTH, answer
         [row] = [line.split() for line in answer.out.splitlines() if line.startswith("ip-10-")]
-        assert row[0].endswith(".internal") and row[1:] == ["none", "-", "-", "-", "0"]
+        assert row[0].endswith(".internal") and row[1:] == ["none", "-", "-", "0"]
         assert running.ask("explain", "lost").out.splitlines()[0] in answer.out.splitlines()
         assert "AllocationFailed" in running.ask("explain", "lost", "-v").out
     finally:

@@ -265,6 +265,7 @@ foreach name, deps : {
   'model/decode_core': [model],
   'model/decode_metallb': [model],
   'model/fault': [model],
+  'model/finding_merge': [model],
   'model/pack': [model],
   'model/problem': [model],
   'model/selector': [model],

@@ -280,12 +280,19 @@ static int explain_with(const struct cli_options *o, const json_t *status)
 /* Files do not say which nodes have failed or were elected. The speaker on this machine does. */
 static int explain(const struct cli_options *o)
 {
-    json_t *status =
-        o->control_socket != NULL && !o->in_cluster ? explain_status(o->control_socket) : NULL;
     CLEANUP(arena_freep) struct arena *a = arena_new();
+    CLEANUP(err_done) struct err err = {0};
     struct cli_options known = *o;
+    json_t *status;
     int result;
 
+    if (o->files.count == 0 && !o->asks_cluster && explain_find_run(&known, a, &err) < 0) {
+        fprintf(stderr, "steellb explain: %s\n", err_text(&err));
+        return CLI_UNREADABLE;
+    }
+    status = known.control_socket != NULL && !known.in_cluster
+                 ? explain_status(known.control_socket)
+                 : NULL;
     known.plan.diagnosed = o->service;
     if (status != NULL)
         status_take_input(&known.plan, status, a);

@@ -14,6 +14,7 @@
 #include "model/service_parts.h"
 #include "probe/diagnosis.h"
 #include "probe/schedule.h"
+#include "status/control.h"
 
 #include <errno.h>
 #include <jansson.h>
@@ -97,6 +98,32 @@ json_t *explain_status(const char *control_socket)
     json_t *status = NULL;
 
     return status_ask(&status, control_socket, "", &err) < 0 ? NULL : status;
+}
+
+int explain_find_run(struct cli_options *o, struct arena *a, struct err *err)
+{
+    const char *path = o->control_socket != NULL ? o->control_socket : DEFAULT_CONTROL_SOCKET,
+               *folder;
+    CLEANUP(json_decrefp) json_t *status = NULL;
+    CLEANUP(err_done) struct err no_run = {0};
+    const json_t *told;
+
+    if (status_ask(&status, path, "", &no_run) == -EACCES)
+        return err_set(err, -EACCES, "%s; for a cluster, use --cluster", err_text(&no_run));
+    if (json_object_get(status, "folder") == NULL)
+        return 0;
+    told = json_object_get(status, "evaluation"); /* earlier releases lack it */
+    folder = arena_strdup(a, told != NULL ? json_member_text(told, "path")
+                                          : json_member_text(status, "folder"));
+    o->files = (struct path_list){.items = arena_memdup(a, &folder, sizeof(folder)), .count = 1};
+    o->control_socket = path;
+    o->in_cluster = false;
+    if (told == NULL)
+        return 0;
+    o->plan.namespace = arena_strdup(a, json_member_text(told, "namespace"));
+    o->plan.lb_class = arena_strdup(a, json_member_text(told, "lbClass"));
+    o->plan.ignore_exclude_lb = json_is_true(json_object_get(told, "ignoreExcludeLB"));
+    return 0;
 }
 
 int explain_asked_here(struct plan_steps *h, const struct plan *plan, const char *control_socket,

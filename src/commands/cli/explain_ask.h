@@ -28,6 +28,10 @@ NODISCARD int explain_asked_here(struct plan_steps *h, const struct plan *plan,
 /* The status of the speaker on this machine; NULL if it does not answer. The caller releases it. */
 json_t *explain_status(const char *control_socket);
 
+/* If `steellb run` answers on this machine, makes the options name its folder and its socket, with
+ * strings in `a`. Fails only if the process runs as another user. */
+NODISCARD int explain_find_run(struct cli_options *o, struct arena *a, struct err *err);
+
 /* As explain_asked_here, from the member "asking" of the status of that node; it may be NULL. */
 void explain_asked_by(struct plan_steps *h, const struct plan *plan, const char *node,
                       const json_t *asking);

@@ -11,6 +11,7 @@
 #include "model/finding_json.h"
 #include "model/finding_merge.h"
 #include "model/json_text.h"
+#include "model/problem_choice.h"
 #include "plan/plan_setup.h"
 #include "probe/probe_fsm.h"
 
@@ -142,6 +143,43 @@ static bool is_allowed(const struct service *s, struct ip source)
     return s->source_ranges.count == 0;
 }
 
+/* The address of a node in the subnet of the IP, or IP_NONE. */
+static struct ip address_beside(const struct decide_node *n, struct ip ip)
+{
+    for (size_t i = 0; i < n->address_count; i++) {
+        if (prefix_contains(prefix_of(n->addresses[i].ip, n->addresses[i].len), ip))
+            return n->addresses[i].ip;
+    }
+    return (struct ip){0};
+}
+
+/* NULL unless this machine sends the packets for the IP to an interface that leads to no node. The
+ * default route may rightly do so for an IP outside the nodes' subnets. */
+static const struct problem *routed_elsewhere(const struct testing *t, struct ip ip)
+{
+    const char *used = own_interface_to(ip, t->arena);
+    const bool is_default = str_eq(used, own_default_interface(ip.family, t->arena));
+    const struct problem *p = NULL;
+
+    for (size_t i = 0; used != NULL && i < t->plan->cfg->nodes.count; i++) {
+        const struct decide_node *n = &t->plan->world.nodes[i];
+        struct ip node = address_beside(n, ip);
+        const char *right;
+
+        if (node.family == IP_NONE && !is_default)
+            node = n->internal_v4.family != IP_NONE ? n->internal_v4 : n->internal_v6;
+        if (node.family == IP_NONE && !is_default && n->address_count > 0)
+            node = n->addresses[0].ip;
+        right = node.family != IP_NONE ? own_interface_to(node, t->arena) : NULL;
+        if (str_eq(right, used))
+            return NULL;
+        if (right != NULL && p == NULL)
+            p = PROBLEM(t->arena, ROUTED_ELSEWHERE, ip_format(ip).s, used,
+                        t->plan->cfg->nodes.items[i], right);
+    }
+    return p;
+}
+
 static void note_failure(const struct testing *t, size_t service, const struct own_connection *own,
                          const char *target)
 {
@@ -156,6 +194,7 @@ static void note_failure(const struct testing *t, size_t service, const struct o
                            ? PROBLEM(t->arena, CANNOT_CONNECT, ip_format(own->ip).s,
                                      arena_printf(t->arena, "%u", own->port), own->error)
                            : PROBLEM(t->arena, CLIENT_EXCLUDED, ip_format(own->source).s);
+    e->not_from_here = problem_choose(e->not_from_here, routed_elsewhere(t, own->ip));
     e->unreached_ip = own->ip;
     e->is_near = decide_subnet_at(&t->plan->world, host).len > 0;
     e->own_cause = certain_cause(t, service, own, e->is_near);
@@ -185,8 +224,29 @@ static bool note_own(const struct testing *t, size_t service, const struct own_c
         return false;
     }
     plan_step_add(t->steps, "client", MARK_OK, "this machine can connect to %s", target);
+    plan_step_add(
+        t->steps, "client", MARK_UNKNOWN,
+        "the test sent no data; if large responses hang, check the MTU, or run this command while a client is trying");
     t->steps->evidence.is_reached_from_here = true;
     return hops->cause == CAUSE_NOT_PROBED;
+}
+
+static const struct problem *never_arrives(const struct testing *t, size_t service,
+                                           const struct own_connection *own)
+{
+    const char *owner = plan_owner(t->plan, service), *link = own_interface_to(own->ip, t->arena),
+               *first = "";
+
+    link = link != NULL ? link : "an unknown interface";
+    if (owner != NULL && t->steps->evidence.is_near)
+        return PROBLEM(t->arena, STALE_NEIGHBOR, ip_format(own->source).s, ip_format(own->ip).s,
+                       link);
+    if (owner != NULL)
+        first = arena_printf(
+            t->arena,
+            "that the router's %s entry for %s has the MAC address of node %s. Then check ",
+            own->ip.family == IP_V4 ? "ARP" : "neighbor", ip_format(own->ip).s, owner);
+    return PROBLEM(t->arena, NEVER_ARRIVES, ip_format(own->source).s, first, link);
 }
 
 /* The capture has followed the probes, so it would also have found the connections that fail. */
@@ -195,13 +255,14 @@ static void note_arrival(const struct testing *t, size_t service, const struct o
 {
     struct evidence *e = &t->steps->evidence;
 
-    if (own->result == OWN_FAILED && hops->cause == CAUSE_ACCEPTED && hops->edge_count > 0 &&
-        ip_eq(e->unreached_ip, own->ip) && hops->clients_served == 0)
-        e->not_from_here = problem_with(
-            e->is_near && plan_owner(t->plan, service) != NULL
-                ? PROBLEM(t->arena, STALE_NEIGHBOR, ip_format(own->source).s, ip_format(own->ip).s)
-                : PROBLEM(t->arena, NEVER_ARRIVES, ip_format(own->source).s),
-            e->not_from_here->cause, t->arena);
+    if (own->result != OWN_FAILED || hops->cause != CAUSE_ACCEPTED || hops->edge_count == 0 ||
+        !ip_eq(e->unreached_ip, own->ip) || hops->clients_served > 0)
+        return;
+    e->not_from_here =
+        problem_choose(e->not_from_here, problem_with(never_arrives(t, service, own),
+                                                      e->not_from_here->cause, t->arena));
+    if (e->not_from_here->code == PROBLEM_ROUTED_ELSEWHERE)
+        e->own_cause = e->not_from_here;
 }
 
 /* Probes come from inside the cluster and carry no data, so only clients test the whole path. */
@@ -270,6 +331,7 @@ static bool may_get_connections(const struct testing *t, const char *from, const
            (t->service->is_balanced && !node_reports_is_lost(&t->plan->reports, pod_node));
 }
 
+/* Those to which the node sends connections, or all of them if `node` is NULL. */
 static size_t choose_pods(struct pod_port ret[POD_PORTS_MAX], const struct testing *t,
                           const char *node, const struct finding *f)
 {
@@ -282,7 +344,7 @@ static size_t choose_pods(struct pod_port ret[POD_PORTS_MAX], const struct testi
     for (size_t i = 0; i < total; i++) {
         for (size_t k = 0; k < t->target_count && count < POD_PORTS_MAX; k++) {
             if (all[i].service_port == t->targets[k].port &&
-                may_get_connections(t, node, all[i].node))
+                (node == NULL || may_get_connections(t, node, all[i].node)))
                 ret[count++] = all[i];
         }
     }
@@ -357,6 +419,30 @@ static void test_pods(const struct testing *t, const char *node, struct finding 
                               .tried = (unsigned)r.tried,
                               .passed = (unsigned)r.passed};
     }
+}
+
+/* A node's own connections use the rules of its proxy, but are not forwarded. So they tell a proxy
+ * without rules from a firewall. They may go to any Pod, whatever the traffic policy is. */
+static void test_proxy(const struct testing *t, struct finding *f)
+{
+    const struct problem *seen = f->problem;
+    struct pod_port ports[POD_PORTS_MAX];
+    struct pod_results r;
+    size_t count;
+
+    if (seen == NULL || t->target_count == 0 ||
+        t->service->service->service.source_ranges.count > 0 ||
+        (seen->code != PROBLEM_NODE_DROPS && seen->code != PROBLEM_NODE_REJECTS &&
+         seen->code != PROBLEM_NODE_FIREWALL))
+        return;
+    count = choose_pods(ports, t, NULL, f);
+    count -= count == POD_PORTS_MAX;
+    ports[count] = (struct pod_port){.ip = f->ip, .port = t->targets[0].port};
+    r = connect_to_pods(t, seen->args[1], ports, count + 1);
+    if (count > 0 && r.failed == &ports[count])
+        f->problem = PROBLEM(t->arena, PROXY_WITHOUT_RULES, seen->args[1]);
+    else if (r.tried > 0 && r.failed == NULL)
+        f->problem = problem_choose(seen, PROBLEM(t->arena, FORWARDING_BLOCKED, seen->args[1]));
 }
 
 /* --- all of them --- */
@@ -440,4 +526,5 @@ void explain_hops(struct plan_steps *h, const struct plan *plan, size_t service,
     *f = finding_merge(f, &hops, t.arena);
     result->node = nodes[0];
     test_pods(&t, announcer_of(&t, service, f), f);
+    test_proxy(&t, f);
 }

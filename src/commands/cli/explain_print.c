@@ -4,6 +4,8 @@
 #include "cli/print.h"
 #include "cli/status_history.h"
 
+#include <string.h>
+
 /* JSON has only the first three words: its readers may know no others. */
 static const struct {
     const char *word, *json, *sign;
@@ -65,9 +67,13 @@ static void print_verdict(const struct term *t, const struct plan_steps *h, bool
 
     report_verdict(t, styles[h->state], h->summary, h->problem, is_verbose);
     for (size_t i = 0; i < h->notes.count; i++)
-        term_print(t, TERM_PLAIN, "Note:  %s.\n", h->notes.items[i]);
-    if (*h->releases != '\0' && (is_verbose || h->problem == NULL))
+        term_print(t, TERM_PLAIN, "Note:  %s%s\n", h->notes.items[i],
+                   strchr(h->notes.items[i], '\0')[-1] == '?' ? "" : ".");
+    if (*h->releases != '\0' && is_verbose)
         term_print(t, TERM_NOTICE, "Note:  %s\n", h->releases);
+    else if (*h->releases != '\0' && h->announced && h->evidence.lacks_serving)
+        term_print(t, TERM_PLAIN,
+                   "Note:  MetalLB 0.14.0 to 0.14.4 would not announce this Service.\n");
 }
 
 static void print_step(const struct term *t, const struct plan_step *step, bool is_verbose)

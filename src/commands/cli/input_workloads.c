@@ -75,6 +75,8 @@ static void want_service(struct workload_reading *r, const struct plan *p, size_
     if (is_ready) {
         want(r, LIST_SERVICE, s->service);
         want(r, LIST_POLICIES, s->service);
+    } else {
+        want(r, LIST_PODS_ANYWHERE, s->service);
     }
 }
 

@@ -104,3 +104,26 @@ void own_connection_repeat(const struct own_connection *c, int fd)
     for (size_t i = 0; i < FAILING_OPEN; i++)
         fd_closep(&open[i]);
 }
+
+const char *own_interface_to(struct ip ip, struct arena *a)
+{
+    uint8_t bytes[sizeof(struct in6_addr)];
+    char name[SYSTEM_INTERFACE_SIZE];
+    bool is_routed;
+
+    if (ip.family == IP_V4)
+        memcpy(bytes, &(uint32_t){htonl(ip_to_v4(ip))}, sizeof(uint32_t));
+    else
+        ip_to_v6(ip, bytes);
+    is_routed = system_route_interface(name, ip.family == IP_V4 ? AF_INET : AF_INET6, bytes);
+    return is_routed ? arena_strdup(a, name) : NULL;
+}
+
+/* No network has a route of its own to these reserved addresses (RFC 1112, RFC 9637). */
+const char *own_default_interface(enum ip_family family, struct arena *a)
+{
+    struct ip far;
+
+    return ip_parse(&far, family == IP_V4 ? "240.0.0.1" : "3fff::1") ? own_interface_to(far, a)
+                                                                     : NULL;
+}

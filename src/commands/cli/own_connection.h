@@ -2,6 +2,7 @@
 /* Connects to a Service from this machine, as a client would, but sends no data. */
 #pragma once
 
+#include "base/mem.h"
 #include "cli/tcp_connect.h"
 
 enum own_result {
@@ -24,3 +25,7 @@ struct own_connection {
 struct own_connection own_connection_try(const struct tcp_attempt *targets, size_t count);
 /* Opens more such connections for some seconds, or until `fd` is readable. */
 void own_connection_repeat(const struct own_connection *c, int fd);
+
+/* The interface through which this machine sends to the IP, or NULL. */
+const char *own_interface_to(struct ip ip, struct arena *a);
+const char *own_default_interface(enum ip_family family, struct arena *a); /* likewise */

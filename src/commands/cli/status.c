@@ -21,7 +21,11 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { PART_WIDTH = 16 };
+enum {
+    PART_WIDTH = 16,
+    SCREEN_LINES = 23, /* the prompt takes the last one of 24 */
+    FRAME_LINES = 4,   /* the heading, two empty lines and the conclusion */
+};
 
 /* --- all nodes: text --- */
 
@@ -58,16 +62,73 @@ static void add_age(struct table *table, const char *before, int64_t then_ns, in
     table_add(table, "%s%s", *before != '\0' || age.len > 0 ? before : "-", text_str(&age));
 }
 
-enum { BGP_COLUMNS = 2 }; /* the last ones */
+enum { IMAGE_COLUMN = 3, BGP_COLUMNS = 2 }; /* those of BGP are the last ones */
 
-static void add_row(struct table *table, const struct node_status *n, bool has_bgp, int64_t now_ns)
+/* What is printed. Lists are shortened so that a cluster without problems fits on one screen. */
+struct layout {
+    size_t nodes, pools, notes; /* lines; the last one of a shortened list counts the rest */
+    bool has_images, is_verbose;
+};
+
+static size_t count_pools(const struct cluster_status *s)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < s->overview.count; i++)
+        count += str_eq(s->overview.lines[i].part, "pool");
+    return count;
+}
+
+static bool do_images_differ(const struct cluster_status *s)
+{
+    const char *first = "";
+
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (*first != '\0' && *s->nodes[i].image != '\0' && !str_eq(first, s->nodes[i].image))
+            return true;
+        first = *first != '\0' ? first : s->nodes[i].image;
+    }
+    return false;
+}
+
+static struct layout layout_of(const struct cluster_status *s, bool is_verbose)
+{
+    struct layout l = {s->node_count, count_pools(s), s->note_count,
+                       is_verbose || do_images_differ(s), is_verbose};
+    const size_t others = FRAME_LINES + s->overview.count - l.pools;
+
+    while (!is_verbose && s->problem_count == 0 &&
+           others + l.nodes + l.pools + l.notes > SCREEN_LINES) {
+        size_t *longest = l.pools >= l.nodes ? &l.pools : &l.nodes;
+
+        --*(l.notes > *longest ? &l.notes : longest);
+    }
+    return l;
+}
+
+/* How many of `count` items are printed if they have so many lines. */
+static size_t shown_of(size_t count, size_t lines)
+{
+    return lines < count ? lines - 1 : count;
+}
+
+static void print_rest(const struct term *t, size_t count, size_t lines, const char *what)
+{
+    if (lines < count)
+        term_print(t, TERM_DIM, "and %zu more %s (-v lists all)\n", count - shown_of(count, lines),
+                   what);
+}
+
+static void add_row(struct table *table, const struct node_status *n, bool has_images, bool has_bgp,
+                    int64_t now_ns)
 {
     CLEANUP(xfreep) char *configuration = xasprintf("%s ", n->configuration);
 
     table_add(table, "%s", n->name);
     table_add(table, "%s", n->is_down ? "node down" : speaker_words[n->speaker]);
     add_age(table, "", n->since_ns, now_ns);
-    add_program(table, n->image);
+    if (has_images)
+        add_program(table, n->image);
     if (*n->configuration != '\0')
         add_age(table, configuration, n->configured_ns, now_ns);
     else
@@ -79,41 +140,67 @@ static void add_row(struct table *table, const struct node_status *n, bool has_b
     table_add(table, "%zu", n->bgp_services);
 }
 
-/* `now_ns` counts from 1970 UTC. */
-static void cluster_status_print(const struct term *t, const struct cluster_status *s,
-                                 int64_t now_ns, bool is_verbose)
+static void print_nodes(const struct term *t, const struct cluster_status *s,
+                        const struct layout *l, int64_t now_ns)
 {
     static const char *const heads[] = {"NODE",   "SPEAKER",  "SINCE",     "IMAGE",
                                         "CONFIG", "L2 ADDRS", "BGP PEERS", "BGP SERVICES"};
-    CLEANUP(table_done)
-    struct table table = {.columns = ARRAY_SIZE(heads) - (s->has_bgp ? 0 : BGP_COLUMNS)};
+    const size_t count = ARRAY_SIZE(heads) - (s->has_bgp ? 0 : BGP_COLUMNS);
+    CLEANUP(table_done) struct table table = {.columns = count - !l->has_images};
 
-    for (size_t i = 0; i < table.columns; i++)
-        table_add(&table, "%s", heads[i]);
-    for (size_t i = 0; i < s->node_count; i++)
-        add_row(&table, &s->nodes[i], s->has_bgp, now_ns);
+    for (size_t i = 0; i < count; i++) {
+        if (i != IMAGE_COLUMN || l->has_images)
+            table_add(&table, "%s", heads[i]);
+    }
+    for (size_t i = 0; i < shown_of(s->node_count, l->nodes); i++)
+        add_row(&table, &s->nodes[i], l->has_images, s->has_bgp, now_ns);
     table_print(t, &table);
-    term_print(t, TERM_PLAIN, "\n");
-    for (size_t i = 0; i < s->overview.count; i++) {
+    print_rest(t, s->node_count, l->nodes, "nodes");
+}
+
+static void print_parts(const struct term *t, const struct cluster_status *s,
+                        const struct layout *l)
+{
+    const size_t pools = count_pools(s);
+
+    for (size_t i = 0, seen = 0; i < s->overview.count; i++) {
         const struct overview_line *line = &s->overview.lines[i];
 
+        if (str_eq(line->part, "pool") && ++seen > shown_of(pools, l->pools)) {
+            if (seen == pools)
+                print_rest(t, pools, l->pools, "pools");
+            continue;
+        }
         if (strlen(line->part) < PART_WIDTH)
             term_print(t, TERM_DIM, "%-*s", PART_WIDTH, line->part);
         else
             term_print(t, TERM_DIM, "%s: ", line->part);
         term_print(t, TERM_PLAIN, "%s\n", line->problem != NULL ? "see below" : line->text);
     }
+}
+
+/* `now_ns` counts from 1970 UTC. */
+static void cluster_status_print(const struct term *t, const struct cluster_status *s,
+                                 int64_t now_ns, bool is_verbose)
+{
+    const struct layout l = layout_of(s, is_verbose);
+
+    print_nodes(t, s, &l, now_ns);
+    term_print(t, TERM_PLAIN, "\n");
+    print_parts(t, s, &l);
     term_print(t, TERM_PLAIN, "\n");
     status_causes_print(t, s, is_verbose);
-    for (size_t i = 0; i < s->note_count; i++)
-        term_print(t, TERM_PLAIN, "note: %s\n", s->notes[i]);
+    for (size_t i = 0; i < shown_of(s->note_count, l.notes); i++)
+        term_print(t, TERM_PLAIN, "note: %s\n", is_verbose ? s->notes[i] : s->briefs[i]);
+    print_rest(t, s->note_count, l.notes, "notes");
     if (s->problem_count == 0 && s->doubtful_count > 0)
-        term_print(t, TERM_NOTICE,
-                   "no failure is confirmed, but check the Services in the notes from a client\n");
+        term_print(
+            t, TERM_NOTICE,
+            "no failure is confirmed, but test the Services in the notes (-v has details)\n");
     else if (s->problem_count == 0)
         term_print(
             t, TERM_PLAIN,
-            "objects and probes show no problem; to test the path from clients, run `kubectl steellb explain`\n");
+            "objects and probes show no problem; `kubectl steellb explain` tests a Service\n");
 }
 
 /* --- all nodes: JSON --- */

@@ -356,7 +356,7 @@ const char status_help[] =
     "      --control-socket=PATH Query the local process at this socket. The default is\n"
     "                            " DEFAULT_CONTROL_SOCKET ", or otherwise " SPEAKER_CONTROL_SOCKET
     ".\n"
-    "  -v, --verbose             For a cluster, also show the evidence for each problem.\n"
+    "  -v, --verbose             For a cluster, also show the evidence, and shorten nothing.\n"
     "  -o, --output=FORMAT       Print text (the default) or json.\n"
     "  -h, --help                Show the help.\n"
     "\n"
@@ -579,17 +579,19 @@ static const char *member_state(const json_t *member)
     return json_is_true(json_object_get(member, "alive")) ? "alive" : "not alive";
 }
 
+/* JSON lists all of them. Here, only those that another speaker turns off are of interest. */
 static void add_features(struct text *out, const json_t *features)
 {
-    if (features != NULL)
-        text_add(out, "features\n");
+    const char *heading = "features\n";
+
     for (size_t i = 0; i < json_array_size(features); i++) {
         const json_t *f = json_array_get(features, i);
-        const char *blocker = json_member_text(f, "blockedBy");
 
-        text_printf(out, "  %s: %s%s%s\n", json_member_text(f, "name"),
-                    json_is_true(json_object_get(f, "active")) ? "active" : "inactive",
-                    *blocker != '\0' ? ", blocked by " : "", blocker);
+        if (*json_member_text(f, "blockedBy") == '\0')
+            continue;
+        text_printf(out, "%s  %s: inactive, blocked by %s\n", heading, json_member_text(f, "name"),
+                    json_member_text(f, "blockedBy"));
+        heading = "";
     }
 }
 
@@ -737,7 +739,8 @@ static void add_all(struct text *out, const json_t *status)
         add_peers(out, bgp);
     if (json_object_get(status, "members") != NULL)
         add_members(out, status);
-    add_features(out, json_object_get(status, "features"));
+    if (json_object_get(status, "folder") == NULL) /* `steellb run` lacks those for clusters */
+        add_features(out, json_object_get(status, "features"));
     text_add(out, "interfaces\n");
     add_steps(out, json_object_get(status, "interfaces"));
 }

@@ -97,6 +97,8 @@ static void explain_no_pods(struct plan_steps *h, const struct view *v, const js
     const char *active = find_workload(v, true, h->arena),
                *idle = find_workload(v, false, h->arena);
     const char *namespace = v->service->meta.namespace;
+    const json_t *far =
+        first_live(workloads_list(v->plan, LIST_PODS_ANYWHERE, v->service, h->arena));
     CLEANUP(text_done) struct text labels = {0};
 
     selector_print_short(&labels, &(struct selector){.labels = v->service->service.selector});
@@ -106,6 +108,11 @@ static void explain_no_pods(struct plan_steps *h, const struct view *v, const js
         h->evidence.no_endpoints = pod_problem(json_array_get(pods, 0), h->arena);
     else if (pods != NULL && active != NULL)
         h->evidence.no_endpoints = PROBLEM(h->arena, NO_POD_CREATED, active, namespace);
+    else if (pods != NULL && far != NULL &&
+             !str_eq(workload_text(far, "metadata.namespace"), namespace))
+        h->evidence.no_endpoints =
+            PROBLEM(h->arena, POD_ELSEWHERE, text_str(&labels), namespace,
+                    workload_text(far, "metadata.name"), workload_text(far, "metadata.namespace"));
     else if (pods != NULL)
         h->evidence.no_endpoints = PROBLEM(h->arena, NO_POD, text_str(&labels), namespace);
 }
@@ -158,12 +165,14 @@ struct declared {
     const char *numbers; /* "8080, 9090" */
     const char *advice;  /* continues "set targetPort" */
     const char *all;     /* those of any protocol: "8080/TCP (http), 53/UDP" */
+    const char *other;   /* another protocol with which it declares the wanted port, or NULL */
     size_t count;
     bool has_port;
 };
 
+/* `target` is the targetPort if that is a name, and otherwise "". */
 static struct declared declared_by(const json_t *pod, const struct service_port *wanted,
-                                   struct arena *a)
+                                   const char *target, struct arena *a)
 {
     CLEANUP(text_done) struct text all = {0};
     CLEANUP(xfreep) const char **numbers = NULL;
@@ -181,8 +190,11 @@ static struct declared declared_by(const json_t *pod, const struct service_port 
             text_printf(&all, "%s%u/%s", all.len > 0 ? ", " : "", number, its);
             if (*name != '\0')
                 text_printf(&all, " (%s)", name);
-            if (!str_eq(its, wanted->protocol))
+            if (!str_eq(its, wanted->protocol)) {
+                if (*target != '\0' ? str_eq(name, target) : number == wanted->target)
+                    d.other = its;
                 continue;
+            }
             d.has_port |= number == wanted->target;
             numbers = array_grow(numbers, &cap, d.count + 1, sizeof(*numbers));
             numbers[d.count++] = arena_printf(a, "%u", number);
@@ -204,11 +216,27 @@ static bool has_tcp_port(const struct service *s)
     return false;
 }
 
+static const struct problem *other_protocol(const struct service *s,
+                                            const struct service_port *port, const char *target,
+                                            const char *declared, struct arena *a)
+{
+    const char *next = arena_printf(a, "set protocol: %s for that port of the Service", declared);
+
+    for (size_t i = 0; i < s->port_count; i++) {
+        if (s->ports[i].port == port->port && str_eq(s->ports[i].protocol, declared))
+            next =
+                arena_printf(a, "remove the %s port from the Service, or let the Pods listen on it",
+                             port->protocol);
+    }
+    return PROBLEM(a, PORT_PROTOCOL, arena_printf(a, "%u", port->port), target, port->protocol,
+                   declared, next);
+}
+
 /* A container may listen on a port that it does not declare, so a mismatch proves nothing. */
 static void check_target(struct plan_steps *h, const struct service *s,
                          const struct service_port *port, const json_t *pod)
 {
-    const struct declared d = declared_by(pod, port, h->arena);
+    const struct declared d = declared_by(pod, port, "", h->arena);
     const char *from = arena_printf(h->arena, "%u", port->port),
                *to = arena_printf(h->arena, "%u%s%s", port->target,
                                   d.count == 0 && *d.all != '\0' ? "/" : "",
@@ -218,8 +246,12 @@ static void check_target(struct plan_steps *h, const struct service *s,
 
     if (pod == NULL || port->target == 0 || d.has_port)
         return;
-    p = *d.all != '\0' ? PROBLEM(h->arena, TARGET_PORT, from, to, d.numbers, d.advice)
-                       : PROBLEM(h->arena, TARGET_PORT_UNDECLARED, from, to);
+    if (d.other != NULL)
+        p = other_protocol(s, port, arena_printf(h->arena, "%u", port->target), d.other, h->arena);
+    else if (*d.all != '\0')
+        p = PROBLEM(h->arena, TARGET_PORT, from, to, d.numbers, d.advice);
+    else
+        p = PROBLEM(h->arena, TARGET_PORT_UNDECLARED, from, to);
     p = problem_with(p,
                      arena_printf(h->arena, "Pod %s declares %s",
                                   workload_text(pod, "metadata.name"),
@@ -247,7 +279,9 @@ static const struct problem *port_defect(const struct view *v, size_t i, const j
     service = workloads_object(v->plan, LIST_SERVICE, v->service, a);
     name = workload_text(json_array_get(workload_at(service, "spec.ports"), i), "targetPort");
     number = arena_printf(a, "%u", port->port);
-    d = declared_by(pod, port, a);
+    d = declared_by(pod, port, name, a);
+    if (*name != '\0' && d.other != NULL)
+        return other_protocol(&v->service->service, port, name, d.other, a);
     if (*name != '\0')
         return problem_with(PROBLEM(a, TARGET_PORT_NAME, number, name, port->protocol, d.advice),
                             *d.all != '\0' ? arena_printf(a, "The Pods declare %s", d.all) : NULL,
@@ -280,10 +314,53 @@ static void explain_ports(struct plan_steps *h, const struct view *v, const json
 
 /* --- possible causes of a failed probe --- */
 
-static bool restricts_any(const json_t *policy, const json_t *pods)
+/* The number to which the EndpointSlices resolve a targetPort that is a name or is missing. */
+static uint16_t listed_number(struct object_list slices, const struct service_port *port)
+{
+    for (size_t i = 0; i < slices.count; i++) {
+        const struct endpoint_slice *slice = &slices.items[i]->slice;
+
+        for (size_t k = 0; k < slice->port_count; k++) {
+            if (str_eq(slice->ports[k].name, port->name))
+                return slice->ports[k].port;
+        }
+    }
+    return port->port;
+}
+
+/* NetworkPolicies add up, so one that admits everybody to a port leaves nothing to the others. */
+static bool is_open_to_all(const json_t *policies, const json_t *pod,
+                           const struct service_port *port)
+{
+    for (size_t i = 0; i < json_array_size(policies); i++) {
+        if (workload_is_restricted(pod, json_array_get(policies, i)) &&
+            workload_admits_all(json_array_get(policies, i), pod, port))
+            return true;
+    }
+    return false;
+}
+
+/* Only TCP ports are probed, so only they can have failed. */
+static bool has_closed_port(const json_t *policies, const json_t *pod, const struct view *v)
+{
+    const struct service *s = &v->service->service;
+
+    for (size_t i = 0; i < s->port_count; i++) {
+        struct service_port port = s->ports[i];
+
+        port.target = port.target != 0 ? port.target : listed_number(v->slices, &port);
+        if (str_eq(port.protocol, "TCP") && !is_open_to_all(policies, pod, &port))
+            return true;
+    }
+    return false;
+}
+
+static bool restricts_any(const json_t *policy, const json_t *all, const json_t *pods,
+                          const struct view *v)
 {
     for (size_t i = 0; i < json_array_size(pods); i++) {
-        if (workload_is_restricted(json_array_get(pods, i), policy))
+        if (workload_is_restricted(json_array_get(pods, i), policy) &&
+            has_closed_port(all, json_array_get(pods, i), v))
             return true;
     }
     return false;
@@ -296,7 +373,7 @@ static void suspect_policies(struct plan_steps *h, const struct view *v, const j
     size_t count = 0;
 
     for (size_t i = 0; i < json_array_size(all); i++) {
-        if (restricts_any(json_array_get(all, i), pods))
+        if (restricts_any(json_array_get(all, i), all, pods, v))
             names[count++] = workload_text(json_array_get(all, i), "metadata.name");
     }
     if (count > 0)
@@ -319,8 +396,7 @@ static bool has_serving(struct object_list slices)
     return false;
 }
 
-/* With publishNotReadyAddresses, Pods that are not ready get connections. */
-static void explain_starting(struct plan_steps *h, const struct view *v, const json_t *pods)
+void plan_explain_starting(struct plan_steps *h, const struct view *v, const json_t *pods)
 {
     const struct endpoint *e = decide_starting_endpoint(v->slices);
     const json_t *pod = e != NULL ? worst_pod(pods, h->arena) : NULL;
@@ -422,6 +498,6 @@ void plan_explain_backends(struct plan_steps *h, const struct view *v)
     suspect_nodes(h, v);
     if (!suspect_proxies(h, v->plan, OBJ_SERVICE_L2_STATUS))
         (void)suspect_proxies(h, v->plan, OBJ_SERVICE_BGP_STATUS);
-    explain_starting(h, v, pods);
+    plan_explain_starting(h, v, pods);
     suspect_policies(h, v, pods);
 }

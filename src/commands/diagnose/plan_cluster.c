@@ -14,6 +14,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define UNANSWERED "it does not respond to probes, so test it from a client"
+
 /* --- problems --- */
 
 /* A copy that outlives the arena of `p`. */
@@ -76,10 +78,35 @@ static void add_fault(struct cluster_status *s, enum problem_code code, const st
                                (const char * [PROBLEM_ARGS_MAX + 1]){NULL, text_str(&line)}));
 }
 
-static void note_add(struct cluster_status *s, const char *text)
+/* The start of a message, without its details and without the next step. */
+static const char *gist_of(const char *text, struct arena *a)
 {
+    static const char *const ends[] = {"; ", ". ", ": ", ", which", ", whose", ", since"};
+    size_t len = strlen(text);
+
+    for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
+        const char *end = strstr(text, ends[i]);
+
+        len = end != NULL && (size_t)(end - text) < len ? (size_t)(end - text) : len;
+    }
+    return arena_strndup(a, text, len);
+}
+
+static void note_add(struct cluster_status *s, const char *text, const char *brief)
+{
+    size_t cap = s->note_cap;
+
+    s->briefs = array_grow(s->briefs, &cap, s->note_count + 1, sizeof(*s->briefs));
     s->notes = array_grow(s->notes, &s->note_cap, s->note_count + 1, sizeof(*s->notes));
+    s->briefs[s->note_count] = brief;
     s->notes[s->note_count++] = text;
+}
+
+static void note_about(struct cluster_status *s, const char *subject, const char *text,
+                       const char *brief)
+{
+    note_add(s, arena_printf(s->arena, "%s: %s", subject, text),
+             arena_printf(s->arena, "%s: %s", subject, brief));
 }
 
 static struct string_list names_new(struct arena *a, size_t room)
@@ -102,10 +129,14 @@ static void check_speakers(struct cluster_status *s, const struct plan *p)
 
     for (size_t i = 0; i < s->node_count; i++) {
         const struct node_status *n = &s->nodes[i];
+        const char *off =
+            n->is_in_maintenance
+                ? arena_printf(s->arena, "%s is drained or cordoned, and is off", n->name)
+                : NULL;
 
         count += n->speaker != SPEAKER_NONE;
-        if (n->is_in_maintenance)
-            note_add(s, arena_printf(s->arena, "%s is drained or cordoned, and is off", n->name));
+        if (off != NULL)
+            note_add(s, off, off);
         else if (n->speaker != SPEAKER_NONE && (node_reports_is_lost(&p->reports, n->name) ||
                                                 string_list_has(&p->reports.silent, n->name)))
             problem_add(s, node_reports_trouble(&p->reports, n->name, s->arena));
@@ -201,6 +232,7 @@ static void note_drained(struct cluster_status *s, const struct plan *p)
 {
     struct object_list all = store_list(p->store, OBJ_NODE);
     struct string_list nodes = names_new(s->arena, all.count);
+    const char *brief;
 
     for (size_t i = 0; i < all.count; i++) {
         if (node_drain_in(p->store, all.items[i]) != NODE_DRAIN_NO)
@@ -208,12 +240,10 @@ static void note_drained(struct cluster_status *s, const struct plan *p)
     }
     if (nodes.count == 0)
         return;
-    note_add(
-        s,
-        arena_printf(
-            s->arena,
-            "%s %s drained; `steellb drain NODE --undo` ends that, or `kubectl uncordon` with drainOnCordon",
-            names_text(s, nodes), nodes.count == 1 ? "is" : "are"));
+    brief = arena_printf(s->arena, "%s %s drained; `steellb drain NODE --undo` ends that",
+                         names_text(s, nodes), nodes.count == 1 ? "is" : "are");
+    note_add(s, arena_printf(s->arena, "%s, or `kubectl uncordon` with drainOnCordon", brief),
+             brief);
 }
 
 static void note_diversion(struct cluster_status *s, const struct plan *p)
@@ -221,7 +251,7 @@ static void note_diversion(struct cluster_status *s, const struct plan *p)
     const char *text = node_reports_diversion(&p->reports, NULL, NULL, s->arena);
 
     if (text != NULL)
-        note_add(s, text);
+        note_add(s, text, gist_of(text, s->arena));
 }
 
 static void check_rights(struct cluster_status *s, const struct plan *p)
@@ -458,6 +488,30 @@ static void add_affected(struct cluster_status *s, struct service_summary *servi
     problem_append(s, service->verdict);
 }
 
+/* What is worth a note about a Service that does not fail, or NULL. */
+static const char *remark_on(const struct plan_steps *h, struct arena *a)
+{
+    const struct evidence *e = &h->evidence;
+
+    if (h->state == SERVICE_IDLE)
+        return gist_of(h->problem->brief, a);
+    if (h->is_starting)
+        return e->failing != NULL ? "one of its Pods is failing" : "its Pods are starting";
+    if (h->cause == CAUSE_NEVER_ANSWERED)
+        return e->shared != NULL
+                   ? arena_printf(a, "probes fail, and %s", gist_of(e->shared->brief, a))
+                   : UNANSWERED;
+    if (e->doubt != NULL && e->doubt != e->shared)
+        return gist_of(e->doubt->brief, a);
+    if (h->is_unreported)
+        return "it answers, but no speaker reports it";
+    if (e->ignored != NULL)
+        return gist_of(e->ignored, a);
+    return e->source_ranges != NULL
+               ? arena_printf(a, "only clients in %s may connect", e->source_ranges)
+               : NULL;
+}
+
 static void check_services(struct cluster_status *s, const struct plan *p,
                            const struct problem *config_problem)
 {
@@ -467,6 +521,7 @@ static void check_services(struct cluster_status *s, const struct plan *p,
     for (size_t i = 0; i < p->count; i++) {
         CLEANUP(plan_steps_done) struct plan_steps h = {0};
         struct service_summary *service;
+        const char *remark;
 
         plan_explain_verdict(&h, p, p->allocations[i].service);
         plan_explain_answers(&h, p, &(struct answer_sources){0});
@@ -483,11 +538,8 @@ static void check_services(struct cluster_status *s, const struct plan *p,
                              (h.cause == CAUSE_NEVER_ANSWERED || h.evidence.doubt != NULL);
         if (h.state == SERVICE_BROKEN || h.state == SERVICE_DEGRADED)
             add_affected(s, service, root_of(s, p, &h, config_problem), h.problem);
-        else if (h.state == SERVICE_IDLE || h.is_unreported || h.is_starting ||
-                 h.cause == CAUSE_NEVER_ANSWERED || h.evidence.ignored != NULL ||
-                 h.evidence.source_ranges != NULL ||
-                 (h.evidence.doubt != NULL && h.evidence.doubt != h.evidence.shared))
-            note_add(s, service->verdict);
+        else if ((remark = remark_on(&h, h.arena)) != NULL)
+            note_add(s, service->verdict, arena_printf(s->arena, "%s: %s", service->name, remark));
     }
 }
 
@@ -532,7 +584,8 @@ static void note_unanswered(struct cluster_status *s, const struct plan *p)
                     arena_printf(
                         s->arena,
                         "%s %s does not respond to probes from node %s, so test it from a client: %s",
-                        f->service, ip_format(f->ip).s, r->node, f->text));
+                        f->service, ip_format(f->ip).s, r->node, f->text),
+                    arena_printf(s->arena, "%s: " UNANSWERED, f->service));
         }
     }
 }
@@ -549,7 +602,8 @@ static void add_advice(void *arg, enum advice_level level, enum object_kind kind
             s, PROBLEM(s->arena, OBJECT_WARNING,
                        arena_printf(s->arena, "%s %s: %s", object_kind_name(kind), name, text)));
     else
-        note_add(s, arena_printf(s->arena, "%s %s: %s", object_kind_name(kind), name, text));
+        note_about(s, arena_printf(s->arena, "%s %s", object_kind_name(kind), name), text,
+                   gist_of(text, s->arena));
 }
 
 /* Two Services on one address work if their ports differ. */
@@ -558,7 +612,9 @@ static void add_external(void *arg, const struct external *x)
     struct cluster_status *s = arg;
     const struct meta *m = &x->service->meta;
 
-    note_add(s, arena_printf(s->arena, "%s/%s: %s", m->namespace, m->name, x->text));
+    note_about(s, arena_printf(s->arena, "%s/%s", m->namespace, m->name), x->text,
+               arena_printf(s->arena, "it uses %s, which belongs to an IPAddressPool",
+                            ip_format(x->ip).s));
 }
 
 /* Lists everything that prevents announcements. The nodes must be filled in. */
@@ -803,6 +859,7 @@ void cluster_status_done(struct cluster_status *s)
 {
     free(s->problems);
     free(s->notes);
+    free(s->briefs);
     free(s->causes);
     map_done(&s->causes_by_text);
     arena_free(s->arena);

@@ -48,7 +48,8 @@ struct cluster_status {
     struct overview overview;
     const char **problems; /* one sentence each; the array is owned */
     size_t problem_count, problem_cap;
-    const char **notes; /* observations that may be intended; likewise */
+    const char **notes;  /* observations that may be intended; likewise */
+    const char **briefs; /* each of the notes in a few words; likewise */
     size_t note_count, note_cap;
     struct root_cause **causes; /* the problems, grouped; the array is owned */
     size_t cause_count, cause_cap;

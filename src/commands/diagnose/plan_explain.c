@@ -8,6 +8,7 @@
 #include "diagnose/plan_now.h"
 #include "diagnose/plan_obstacles.h"
 #include "diagnose/plan_peers.h"
+#include "diagnose/plan_pending.h"
 #include "diagnose/releases.h"
 #include "model/foreign.h"
 #include "model/gateway.h"
@@ -345,9 +346,13 @@ static void explain_clients(struct plan_steps *h, const struct object *o)
         if (!str_eq(s->ports[i].protocol, "TCP"))
             h->evidence.other_protocol = s->ports[i].protocol;
     }
-    if (s->source_ranges.count > 0)
-        h->evidence.source_ranges =
-            problem_names(s->source_ranges.items, s->source_ranges.count, h->arena);
+    if (s->source_ranges.count == 0)
+        return;
+    h->evidence.source_ranges =
+        problem_names(s->source_ranges.items, s->source_ranges.count, h->arena);
+    plan_step_add(h, "service", MARK_OK,
+                  "only clients in %s may connect (loadBalancerSourceRanges)",
+                  h->evidence.source_ranges);
 }
 
 static void explain_faults(struct plan_steps *h, const struct view *v)
@@ -678,13 +683,27 @@ static void explain_owner(struct plan_steps *h, const struct view *v)
 
 /* --- all steps --- */
 
+static size_t count_sent(const struct view *v)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < v->route_count; i++)
+        count += node_reports_session_down(&v->plan->reports, v->nodes[v->routes[i].node],
+                                           v->routes[i].peer->name) == NULL;
+    return count;
+}
+
 static void add_announcers(struct text *t, const struct view *v)
 {
+    const size_t sent = count_sent(v);
+
     text_add_ips(t, v->decided->addrs, v->decided->addr_count);
     if (v->owner != NULL)
         text_printf(t, " by %s on Layer 2", v->owner);
     if (v->route_count > 0) {
         text_printf(t, "%s by BGP with ", v->owner != NULL ? " and" : "");
+        if (sent < v->route_count)
+            text_printf(t, "%zu of ", sent);
         text_add_count(t, v->route_count, "route", "routes");
     }
     if (!v->is_announced)
@@ -846,6 +865,8 @@ static struct plan_steps explain(const struct plan *p, const struct object *serv
         explain_decided(&h, &v);
         if (p->is_cluster && v.pending == NULL && !p->is_refused[OBJ_ENDPOINT_SLICE])
             plan_explain_backends(&h, &v);
+        else if (!p->is_cluster && v.pending == NULL)
+            plan_explain_starting(&h, &v, NULL);
     }
     if (p->is_cluster)
         add_unread(&h, p);

@@ -68,7 +68,7 @@ static const struct problem *with_pod(const struct finding *f, struct object_lis
     size_t count = 0;
 
     if (p == NULL || (p->code != PROBLEM_POD_SILENT && p->code != PROBLEM_POD_REFUSES &&
-                      p->code != PROBLEM_POD_HANGS))
+                      p->code != PROBLEM_POD_HANGS && p->code != PROBLEM_FIREWALL_BEFORE_POD))
         return p;
     for (size_t i = 0; i < f->edge_count; i++) {
         const struct path_edge *e = &f->edges[i];

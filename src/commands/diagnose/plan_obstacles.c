@@ -6,55 +6,6 @@
 
 #include <string.h>
 
-/* --- no address --- */
-
-static const struct problem *full_pool(const struct plan *p, const char *name, struct arena *a)
-{
-    for (size_t i = 0; i < p->cfg->nodes.count; i++) {
-        const struct ip ips[] = {p->world.nodes[i].internal_v4, p->world.nodes[i].internal_v6};
-
-        for (size_t k = 0; k < ARRAY_SIZE(ips); k++) {
-            const struct pool *pool =
-                ips[k].family != IP_NONE ? snapshot_pool_of(p->cfg, &ips[k], 1) : NULL;
-
-            if (pool != NULL && str_eq(pool->name, name))
-                return PROBLEM(a, POOL_HAS_NODE, name, ip_format(ips[k]).s, p->cfg->nodes.items[i]);
-        }
-    }
-    return PROBLEM(a, POOL_FULL, name);
-}
-
-const struct problem *plan_why_pending(const struct view *v, struct arena *a)
-{
-    const struct object_list pools = store_list(v->plan->store, OBJ_IP_ADDRESS_POOL);
-    const size_t events = v->verdict->event_count;
-    const struct ipam_reason last =
-        events > 0 ? v->verdict->events[events - 1].why : (struct ipam_reason){0};
-    const char *remedy = v->remedy != NULL ? v->remedy : "see the Events of the Service";
-    CLEANUP(text_done) struct text why = {0};
-
-    for (size_t i = 0; i < pools.count; i++) {
-        if (v->plan->cfg->pool_count == 0 ||
-            (last.code == IPAM_UNKNOWN_POOL && str_eq(last.text, pools.items[i]->meta.name)))
-            return PROBLEM(a, POOL_ELSEWHERE, pools.items[i]->meta.name,
-                           pools.items[i]->meta.namespace, v->plan->namespace, "IPAddressPool");
-    }
-    if (v->plan->cfg->pool_count == 0)
-        return PROBLEM(a, NO_POOL, v->plan->namespace);
-    if (v->full_pool != NULL)
-        return full_pool(v->plan, v->full_pool, a);
-    for (size_t i = 0; last.code == IPAM_EXHAUSTED && i < last.tried_count; i++) {
-        if (last.tried[i].why == IPAM_TRY_NO_FAMILY && last.tried[i].family != IP_NONE)
-            remedy = arena_printf(a, "request a pool with %s addresses, or add one",
-                                  last.tried[i].family == IP_V4 ? "IPv4" : "IPv6");
-    }
-    if (events > 0)
-        ipam_reason_text(&why, &last);
-    return PROBLEM(a, NO_ADDRESS, why.len > 0 ? text_str(&why) : v->why_pending, remedy);
-}
-
-/* --- no node --- */
-
 /* Whether a name is that of another pool, or a misspelling of it. */
 static bool means_other_pool(const struct view *v, const char *name)
 {
@@ -140,14 +91,36 @@ static const struct problem *without_speaker(const struct plan *p, const struct 
     return PROBLEM(a, POD_WITHOUT_SPEAKER, node->meta.name);
 }
 
+/* With externalTrafficPolicy Local, an EndpointSlice if no ready endpoint at all names its node. */
+static const struct object *slice_without_nodes(const struct decide_service *s)
+{
+    const struct object *found = NULL;
+
+    for (size_t i = 0; decide_is_local(s) && i < s->slices.count; i++) {
+        for (size_t k = 0; k < s->slices.items[i]->slice.endpoint_count; k++) {
+            const struct endpoint *e = &s->slices.items[i]->slice.endpoints[k];
+
+            if (!decide_endpoint(e).counts)
+                continue;
+            if (*e->node != '\0')
+                return NULL;
+            found = s->slices.items[i];
+        }
+    }
+    return found;
+}
+
 const struct problem *plan_why_unannounced(const struct view *v, struct arena *a)
 {
     const struct problem *p = decide_missing_problem(
         &v->plan->world, v->decided, v->l2 != NULL ? v->l2 : &(struct l2_verdict){0}, v->bgp,
         v->route_count, a);
     const struct object *node = plan_node_without_speaker(v->plan, v->decided);
+    const struct object *slice = slice_without_nodes(v->decided);
     const struct problem *closer = NULL;
 
+    if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE && slice != NULL)
+        return PROBLEM(a, ENDPOINT_WITHOUT_NODE, slice->meta.name);
     if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE && node != NULL)
         return problem_with(without_speaker(v->plan, node, a), p->cause, a);
     if (p != NULL && p->code == PROBLEM_NO_ADVERTISEMENT &&

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the most specific reason why a Service has no address, or no node that announces it. */
+/* Finds the most specific reason why no node announces a Service. */
 #pragma once
 
 #include "model/problem.h"
 #include "plan/plan.h"
 
-const struct problem *plan_why_pending(const struct view *v, struct arena *a);
 const struct problem *plan_why_unannounced(const struct view *v, struct arena *a);
 
 /* With externalTrafficPolicy Local, the Node of a ready Pod if it has no speaker Pod; else NULL. */

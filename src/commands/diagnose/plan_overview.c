@@ -38,6 +38,15 @@ const struct problem *overview_no_controller(const struct plan *p, struct arena 
                : NULL;
 }
 
+/* Whether the line of the speakers names the version of this image. */
+static bool is_image_of_speakers(const struct plan *p, const char *image)
+{
+    const char *theirs = "";
+
+    return count_ready(p, "speaker", &theirs) > 0 && str_eq(image, theirs) &&
+           p->reports.whole_count > 0 && *p->reports.items[0].report.version != '\0';
+}
+
 static struct overview_line controller_line(const struct plan *p, struct arena *a)
 {
     const struct problem *none = overview_no_controller(p, a);
@@ -46,9 +55,13 @@ static struct overview_line controller_line(const struct plan *p, struct arena *
 
     if (!p->is_listed[OBJ_POD])
         return (struct overview_line){"controller", "not known: Pods cannot be read", NULL};
-    return (struct overview_line){
-        "controller", none != NULL ? none->text : arena_printf(a, "%zu ready, %s", count, image),
-        none};
+    if (none != NULL)
+        return (struct overview_line){"controller", none->text, none};
+    return (struct overview_line){"controller",
+                                  is_image_of_speakers(p, image)
+                                      ? arena_printf(a, "%zu ready", count)
+                                      : arena_printf(a, "%zu ready, %s", count, image),
+                                  NULL};
 }
 
 /* An image's tag need not tell the version. Speakers of MetalLB and of earlier releases report
@@ -178,7 +191,8 @@ static void add_blocker(struct text *t, const struct plan *p, enum feature f, co
     } else if (r != NULL && *r->forwarding_obstacle != '\0') {
         text_add(t, "is not active"); /* its own line has the reason */
     } else {
-        text_printf(t, "%s blocked by %s", is_uncertain(p, f, node) ? "may be" : "is", node);
+        text_printf(t, "%s a newer speaker or other settings on %s",
+                    is_uncertain(p, f, node) ? "may need" : "needs", node);
     }
 }
 

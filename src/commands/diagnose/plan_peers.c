@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "diagnose/plan_peers.h"
 
+#include "model/problem_choice.h"
+
 #include <inttypes.h>
 
 static const char *comma(const struct text *t)
@@ -99,6 +101,5 @@ const struct problem *plan_peer_down(const struct plan *p, const struct peer *pe
                                    : is_distant(p, peer, nodes.items[0]) ? PROBLEM_PEER_NOT_ADJACENT
                                                                          : PROBLEM_SESSION_DOWN;
 
-    return code == down->code ? down
-                              : problem_with(problem_new(a, code, down->args), down->evidence, a);
+    return problem_choose(down, problem_with(problem_new(a, code, down->args), down->evidence, a));
 }

@@ -2,6 +2,7 @@
 #include "diagnose/plan_verdict.h"
 
 #include "base/text.h"
+#include "model/problem_choice.h"
 
 const char *service_state_name(enum service_state state)
 {
@@ -142,24 +143,6 @@ static const char *announcement(const struct evidence *e, struct arena *a)
     return arena_strdup(a, text_str(&t));
 }
 
-/* Whether the test has left open why the connections fail where they do. */
-static bool is_open(const struct problem *p)
-{
-    static const enum problem_code open[] = {
-        PROBLEM_UNRESOLVED,         PROBLEM_PORT_SILENT,     PROBLEM_PORT_SILENT_ROUTED,
-        PROBLEM_PORT_REFUSES,       PROBLEM_PORT_REJECTED,   PROBLEM_ONLY_ICMP,
-        PROBLEM_FIREWALL_REJECTS,   PROBLEM_NODE_DROPS,      PROBLEM_NODE_DROPS_SOME,
-        PROBLEM_NODE_WITHOUT_RULES, PROBLEM_NODE_REFUSES,    PROBLEM_POD_SILENT,
-        PROBLEM_POD_REFUSES,        PROBLEM_POD_UNREACHABLE, PROBLEM_EARLIER_REPORT,
-    };
-
-    for (size_t i = 0; i < ARRAY_SIZE(open); i++) {
-        if (p->code == open[i])
-            return true;
-    }
-    return false;
-}
-
 static bool fits(const struct suspect *s, const struct finding *f)
 {
     if (s->when == IF_UNRESOLVED || f->cause == CAUSE_UNRESOLVED)
@@ -173,10 +156,10 @@ static bool fits(const struct suspect *s, const struct finding *f)
 static const struct problem *cause_of(const struct evidence *e, const struct finding *f,
                                       struct arena *a)
 {
-    const struct suspect *likely = is_open(f->problem) ? e->suspects : NULL;
+    const struct suspect *likely = e->suspects;
     const struct problem *p = f->problem;
 
-    while (likely != NULL && !fits(likely, f))
+    while (likely != NULL && !(fits(likely, f) && problem_is_narrowed_by(p, likely->problem)))
         likely = likely->next;
     if (e->partial_defect != NULL)
         p = e->partial_defect;
@@ -331,10 +314,13 @@ static struct service_verdict unharmed(const struct evidence *e, struct ending r
     return (struct service_verdict){
         .state = r.is_healthy ? SERVICE_HEALTHY : SERVICE_UNTESTED,
         .summary = arena_printf(
-            a, "%s%s%s", announcement(e, a), r.end,
+            a, "%s%s%s%s", announcement(e, a), r.end,
             r.is_healthy && e->other_protocol != NULL
                 ? arena_printf(a, " on TCP; its %s ports were not tested", e->other_protocol)
-                : ""),
+                : "",
+            !r.is_healthy || e->starting == NULL ? ""
+            : e->lacks_serving                   ? ", but its Pods are not ready"
+                                                 : ", but not all of its Pods are ready"),
         .problem = r.problem,
     };
 }
@@ -387,13 +373,9 @@ static void add_notes(struct service_verdict *v, const struct evidence *e, struc
 {
     if (v->is_starting && e->not_from_here != NULL)
         add_note(v, "This machine cannot connect yet");
-    if (v->state == SERVICE_HEALTHY && e->is_reached_from_here)
-        add_note(
-            v,
-            "The test sent no data. If large responses hang, check the MTU, or run this command while a client is trying");
     if (v->state != SERVICE_DEGRADED) /* the one probe of a port may have been unlucky */
         add_note(v, e->unused_ports);
-    if (v->announced && e->source_ranges != NULL &&
+    if (v->announced && v->state != SERVICE_HEALTHY && e->source_ranges != NULL &&
         (v->problem == NULL || v->problem->code != PROBLEM_SOURCE_RANGES))
         add_note(v, arena_printf(a, "Only clients in %s may connect (loadBalancerSourceRanges)",
                                  e->source_ranges));

@@ -14,7 +14,7 @@ enum {
 };
 
 /* The API server allows only characters in labels that a query may contain. */
-static const char *pods_path(const struct object *service, struct arena *a)
+static const char *pods_query(const struct object *service, struct arena *a)
 {
     const struct label_set *selector = &service->service.selector;
     CLEANUP(text_done) struct text t = {0};
@@ -22,8 +22,7 @@ static const char *pods_path(const struct object *service, struct arena *a)
     for (size_t i = 0; i < selector->count; i++)
         text_printf(&t, "%s%s%%3D%s", i > 0 ? "," : "", selector->items[i].key,
                     selector->items[i].value);
-    return arena_printf(a, "/api/v1/namespaces/%s/pods?labelSelector=%s", service->meta.namespace,
-                        text_str(&t));
+    return arena_printf(a, "pods?labelSelector=%s", text_str(&t));
 }
 
 const char *workloads_path(enum workload_list list, const struct object *service, struct arena *a)
@@ -50,10 +49,13 @@ const char *workloads_path(enum workload_list list, const struct object *service
     case LIST_NODE:
         return arena_printf(a, "/api/v1/nodes?fieldSelector=metadata.name%%3D%s",
                             service->meta.name);
+    case LIST_PODS_ANYWHERE:
+        return arena_printf(a, "/api/v1/%s&limit=5", pods_query(service, a));
     case LIST_PODS:
         break;
     }
-    return pods_path(service, a);
+    return arena_printf(a, "/api/v1/namespaces/%s/%s", service->meta.namespace,
+                        pods_query(service, a));
 }
 
 const json_t *workloads_list(const struct plan *p, enum workload_list list,
@@ -191,6 +193,67 @@ bool workload_is_restricted(const json_t *pod, const json_t *policy)
 {
     return workload_array_has(workload_at(policy, "spec.policyTypes"), "Ingress") &&
            selects(workload_at(policy, "spec.podSelector"), workload_at(pod, "metadata.labels"));
+}
+
+static bool names_port(const json_t *pod, const char *name, const struct service_port *port)
+{
+    for (size_t i = 0; workload_pod_container(pod, i) != NULL; i++) {
+        const json_t *declared =
+            item_with(workload_at(workload_pod_container(pod, i), "ports"), "name", name);
+
+        if (declared != NULL &&
+            json_integer_value(workload_at(declared, "containerPort")) == port->target)
+            return true;
+    }
+    return false;
+}
+
+static bool covers_port(const json_t *ports, const json_t *pod, const struct service_port *port)
+{
+    for (size_t i = 0; i < json_array_size(ports); i++) {
+        const json_t *item = json_array_get(ports, i), *first = workload_at(item, "port");
+        const json_t *last =
+            workload_at(item, "endPort") != NULL ? workload_at(item, "endPort") : first;
+        const char *protocol = workload_text(item, "protocol");
+
+        if (str_eq(*protocol != '\0' ? protocol : "TCP", port->protocol) &&
+            (first == NULL ||
+             (json_is_string(first) ? names_port(pod, json_string_value(first), port)
+                                    : json_integer_value(first) <= port->target &&
+                                          port->target <= json_integer_value(last))))
+            return true;
+    }
+    return json_array_size(ports) == 0;
+}
+
+/* Does the rule admit every address of the families that the Pod has? */
+static bool covers_sources(const json_t *sources, const json_t *pod)
+{
+    const bool is_v6 = strchr(workload_text(pod, "status.podIP"), ':') != NULL;
+    const bool is_dual = json_array_size(workload_at(pod, "status.podIPs")) > 1;
+    bool has_v4 = false, has_v6 = false;
+
+    for (size_t i = 0; i < json_array_size(sources); i++) {
+        const json_t *block = workload_at(json_array_get(sources, i), "ipBlock");
+
+        if (json_array_size(workload_at(block, "except")) > 0)
+            continue;
+        has_v4 |= str_eq(workload_text(block, "cidr"), "0.0.0.0/0");
+        has_v6 |= str_eq(workload_text(block, "cidr"), "::/0");
+    }
+    return json_array_size(sources) == 0 || (is_dual ? has_v4 && has_v6 : is_v6 ? has_v6 : has_v4);
+}
+
+bool workload_admits_all(const json_t *policy, const json_t *pod, const struct service_port *port)
+{
+    const json_t *rules = workload_at(policy, "spec.ingress");
+
+    for (size_t i = 0; i < json_array_size(rules); i++) {
+        if (covers_sources(workload_at(json_array_get(rules, i), "from"), pod) &&
+            covers_port(workload_at(json_array_get(rules, i), "ports"), pod, port))
+            return true;
+    }
+    return false;
 }
 
 /* --- the conditions of a Pod --- */

@@ -18,9 +18,10 @@ enum workload_list {
     LIST_DEPLOYMENTS,
     LIST_STATEFUL_SETS,
     LIST_POLICIES,
-    LIST_SERVICE, /* the model does not keep the names of target ports */
-    LIST_NODE,    /* nor the taints of a Node, which is passed as `service` */
-    LIST_PODS,    /* those that the Service selects */
+    LIST_SERVICE,       /* the model does not keep the names of target ports */
+    LIST_NODE,          /* nor the taints of a Node, which is passed as `service` */
+    LIST_PODS,          /* those that the Service selects */
+    LIST_PODS_ANYWHERE, /* a few with those labels, from all namespaces */
 };
 
 /* `service` may be NULL for the lists before LIST_DEPLOYMENTS. */
@@ -46,6 +47,8 @@ bool workload_array_has(const json_t *array, const char *text);
 bool workload_has_labels(const json_t *labels, const struct label_set *wanted);
 /* Whether the NetworkPolicy selects the Pod and limits its incoming traffic. */
 bool workload_is_restricted(const json_t *pod, const json_t *policy);
+/* Whether a rule of the NetworkPolicy admits all sources to port->target of the Pod. */
+bool workload_admits_all(const json_t *policy, const json_t *pod, const struct service_port *port);
 /* Why the Pod is not ready, as in "cannot be scheduled (...)", or NULL if it is ready. */
 const char *workload_pod_problem(const json_t *pod, struct arena *a);
 /* Whether a container crashes or cannot start, so that waiting does not help. */

@@ -11,6 +11,8 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <ifaddrs.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
@@ -94,6 +96,47 @@ void system_folder_watch_add(int fd, const char *folder)
 {
     (void)fd;
     (void)folder;
+}
+
+union socket_address {
+    struct sockaddr any;
+    struct sockaddr_in v4;
+    struct sockaddr_in6 v6;
+};
+
+static bool is_at(const struct sockaddr *address, const union socket_address *at)
+{
+    union socket_address copy;
+
+    if (address == NULL || address->sa_family != at->any.sa_family)
+        return false;
+    memcpy(&copy, address, address->sa_family == AF_INET ? sizeof(copy.v4) : sizeof(copy.v6));
+    return address->sa_family == AF_INET
+               ? copy.v4.sin_addr.s_addr == at->v4.sin_addr.s_addr
+               : memcmp(&copy.v6.sin6_addr, &at->v6.sin6_addr, sizeof(struct in6_addr)) == 0;
+}
+
+/* Takes the interface of the source address. Connecting a UDP socket sends no packet. */
+bool system_route_interface(char ret[SYSTEM_INTERFACE_SIZE], int family, const void *address)
+{
+    CLEANUP(fd_closep) int fd = socket(family, SOCK_DGRAM, 0);
+    union socket_address at = {.v6 = {.sin6_family = (sa_family_t)family, .sin6_port = 1}};
+    socklen_t len = family == AF_INET ? sizeof(at.v4) : sizeof(at.v6);
+    struct ifaddrs *all, *found;
+    bool is_found;
+
+    if (family == AF_INET)
+        memcpy(&at.v4.sin_addr, address, sizeof(at.v4.sin_addr));
+    else
+        memcpy(&at.v6.sin6_addr, address, sizeof(at.v6.sin6_addr));
+    if (fd < 0 || connect(fd, &at.any, len) < 0 || getsockname(fd, &at.any, &len) < 0 ||
+        getifaddrs(&all) < 0)
+        return false;
+    for (found = all; found != NULL && !is_at(found->ifa_addr, &at);)
+        found = found->ifa_next;
+    is_found = found != NULL && snprintf(ret, SYSTEM_INTERFACE_SIZE, "%s", found->ifa_name) > 0;
+    freeifaddrs(all);
+    return is_found;
 }
 
 int system_tcp_socket(int family)

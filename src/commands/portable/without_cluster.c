@@ -134,6 +134,14 @@ json_t *explain_status(const char *control_socket)
     return NULL;
 }
 
+int explain_find_run(struct cli_options *o, struct arena *a, struct err *err)
+{
+    (void)o;
+    (void)a;
+    (void)err;
+    return 0;
+}
+
 int explain_asked_here(struct plan_steps *h, const struct plan *plan, const char *control_socket,
                        struct err *err)
 {

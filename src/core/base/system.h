@@ -62,6 +62,11 @@ void system_tcp_timeouts(int fd, int idle_s, int unacknowledged_s);
  * that shutdown() sends, and others return false. */
 bool system_tcp_awaits_ack(int fd);
 
+/* The name of the interface through which this machine sends to the address, which is in network
+ * order. False without a route. */
+enum { SYSTEM_INTERFACE_SIZE = 16 };
+bool system_route_interface(char ret[SYSTEM_INTERFACE_SIZE], int family, const void *address);
+
 /* The program that opens a link in the user's browser. */
 const char *system_opener(void);
 

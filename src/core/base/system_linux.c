@@ -2,9 +2,14 @@
 /* base/system.h with the calls that only Linux has. */
 #include "base/system.h"
 
+#include "base/fd.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/rtnetlink.h>
+#include <net/if.h>
+#include <string.h>
 #include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
@@ -67,6 +72,40 @@ int system_tcp_socket(int family)
     int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
     return fd < 0 ? -errno : fd;
+}
+
+/* The kernel has queued its reply when send() returns. */
+bool system_route_interface(char ret[SYSTEM_INTERFACE_SIZE], int family, const void *address)
+{
+    const size_t len = family == AF_INET ? sizeof(struct in_addr) : sizeof(struct in6_addr);
+    CLEANUP(fd_closep)
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_ROUTE);
+    struct {
+        struct nlmsghdr header;
+        struct rtmsg route;
+        char attributes[1024];
+    } m = {.header = {.nlmsg_len = (uint32_t)(NLMSG_LENGTH(sizeof(m.route)) + RTA_LENGTH(len)),
+                      .nlmsg_type = RTM_GETROUTE,
+                      .nlmsg_flags = NLM_F_REQUEST},
+           .route = {.rtm_family = (uint8_t)family, .rtm_dst_len = (uint8_t)(8 * len)}};
+    struct rtattr head = {.rta_len = (uint16_t)RTA_LENGTH(len), .rta_type = RTA_DST};
+    uint32_t index;
+    ssize_t end;
+
+    memcpy(m.attributes, &head, sizeof(head));
+    memcpy(m.attributes + sizeof(head), address, len);
+    if (fd < 0 || send(fd, &m, m.header.nlmsg_len, 0) < 0)
+        return false;
+    end = recv(fd, &m, sizeof(m), 0) - (ssize_t)NLMSG_LENGTH(sizeof(m.route));
+    for (ssize_t at = 0; m.header.nlmsg_type == RTM_NEWROUTE &&
+                         at + (ssize_t)RTA_LENGTH(sizeof(index)) <= end && head.rta_len > 0;
+         at += RTA_ALIGN(head.rta_len)) {
+        memcpy(&head, m.attributes + at, sizeof(head));
+        memcpy(&index, m.attributes + at + sizeof(head), sizeof(index));
+        if (head.rta_type == RTA_OIF)
+            return if_indextoname(index, ret) != NULL;
+    }
+    return false;
 }
 
 bool system_resolves_names(void)

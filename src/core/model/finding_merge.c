@@ -1,11 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "model/finding_merge.h"
 
-#include "model/problem.h"
+#include "model/problem_choice.h"
 
 static bool is_about_port(enum cause cause)
 {
     return cause == CAUSE_NEVER_ANSWERED || (cause >= CAUSE_SILENT && cause <= CAUSE_REJECTED);
+}
+
+/* The hop test knows where the packets are lost, and an ICMP error in reply to the probe says why.
+ */
+static const struct problem *joined(const struct problem *probe, const struct problem *hops,
+                                    struct arena *a)
+{
+    const bool is_firewall = probe->code == PROBLEM_FIREWALL_REJECTS;
+    const bool is_rejected =
+        is_firewall || probe->code == PROBLEM_PORT_REJECTED || probe->code == PROBLEM_ONLY_ICMP;
+
+    if (is_rejected && hops->code == PROBLEM_NODE_DROPS)
+        return is_firewall ? PROBLEM(a, NODE_FIREWALL, hops->args[1])
+                           : PROBLEM(a, NODE_REJECTS, hops->args[1]);
+    if (is_firewall && hops->code == PROBLEM_POD_SILENT)
+        return PROBLEM(a, FIREWALL_BEFORE_POD, hops->args[1], hops->args[2]);
+    return problem_choose(hops, probe);
 }
 
 struct finding finding_merge(const struct finding *probe, const struct finding *hops,
@@ -28,12 +45,10 @@ struct finding finding_merge(const struct finding *probe, const struct finding *
                (probe_fails && (hops->cause == CAUSE_SILENT || hops->cause == CAUSE_REFUSED))) {
         f.cause = probe->cause;
         f.port = probe->port;
-        if (probe->problem == NULL)
-            return f;
-        f.text = arena_printf(a, "%s %s", probe->problem->cause, hops->text);
-        /* The hop test knows where packets are lost, but the router has said why. */
-        if (probe->problem->code == PROBLEM_ROUTER_WITHOUT_ROUTE)
-            f.problem = probe->problem;
+        if (probe->problem != NULL)
+            f.text = arena_printf(a, "%s %s", probe->problem->cause, hops->text);
     }
+    if (probe->problem != NULL && f.problem != NULL && !is_other_port)
+        f.problem = joined(probe->problem, f.problem, a);
     return f;
 }

@@ -13,6 +13,7 @@ lib_plan = static_library('plan',
     'plan_setup.c',
     'plan_unrendered.c',
     'plan_view.c',
+    'session_remedy.c',
   ),
   dependencies: [config, ipam, decide],
   include_directories: src_inc)

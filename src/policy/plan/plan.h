@@ -24,7 +24,6 @@ struct view {
     const char *pool;         /* NULL when unknown */
     /* Why the Service has no address: reason and text of the last Event. NULL when it has one. */
     const char *pending, *why_pending;
-    const char *remedy;    /* ipam_remedy, or NULL */
     const char *full_pool; /* the first pool that failed only for want of a free address, or NULL */
     const struct l2_verdict *l2;   /* NULL unless an L2Advertisement covers the Service */
     const struct bgp_verdict *bgp; /* NULL when nothing was decided */

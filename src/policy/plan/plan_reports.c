@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "base/text.h"
 #include "model/problem.h"
+#include "plan/session_remedy.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -436,8 +437,12 @@ struct problem *session_down_problem(const struct session_down *s, struct string
         }
         names = problem_names(group, count, a);
         why = arena_printf(a, "(%s)", *why != '\0' ? why : "no error yet");
-        p = groups++ == 0 ? PROBLEM(a, SESSION_DOWN, s->peer, names, why)
-                          : problem_with(p, arena_printf(a, "Nor is it on %s %s", names, why), a);
+        if (groups++ > 0)
+            p = problem_with(p, arena_printf(a, "Nor is it on %s %s", names, why), a);
+        else if (session_remedy(s->why) != NULL)
+            p = PROBLEM(a, SESSION_ENDED, s->peer, names, why, session_remedy(s->why));
+        else
+            p = PROBLEM(a, SESSION_DOWN, s->peer, names, why);
     }
     return p;
 }

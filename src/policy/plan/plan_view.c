@@ -38,7 +38,6 @@ static void add_pending(struct view *v, struct arena *a)
     ipam_event_text(&message, last);
     v->pending = ipam_event_reason(last->kind);
     v->why_pending = arena_strdup(a, text_str(&message));
-    v->remedy = ipam_remedy(last->why.code);
     v->full_pool = full_pool(&last->why);
 }
 

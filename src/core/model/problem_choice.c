@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "model/problem_choice.h"
+
+/* The parts of the path that can be at fault. */
+enum {
+    CLIENT = 1 << 0,
+    ROUTER = 1 << 1,
+    LINK = 1 << 2,
+    NODE = 1 << 3, /* it is down, or out of date */
+    FIREWALL = 1 << 4,
+    PROXY = 1 << 5,
+    POLICY = 1 << 6,
+    POD_NETWORK = 1 << 7,
+    POD_PORT = 1 << 8,
+    SESSION = 1 << 9,
+
+    IN_NODE = NODE | FIREWALL | PROXY | POLICY | POD_NETWORK,
+    AFTER_LINK = IN_NODE | POD_PORT,
+};
+
+/* `open` is what may be behind an observation, and `blames` is what a problem holds responsible. A
+ * code without `open` is conclusive, and one without `blames` explains no other problem. */
+static const struct {
+    unsigned open, blames;
+} parts[PROBLEM_CODES] = {
+    /* Probes. */
+    [PROBLEM_UNRESOLVED] = {.open = LINK},
+    [PROBLEM_PORT_SILENT] = {.open = AFTER_LINK},
+    [PROBLEM_PORT_SILENT_ROUTED] = {.open = ROUTER | AFTER_LINK},
+    [PROBLEM_PORT_REFUSES] = {.open = AFTER_LINK},
+    [PROBLEM_PORT_REJECTED] = {.open = AFTER_LINK},
+    [PROBLEM_ONLY_ICMP] = {.open = ROUTER | AFTER_LINK},
+    [PROBLEM_EARLIER_REPORT] = {.open = ROUTER | LINK | AFTER_LINK},
+    [PROBLEM_ROUTER_WITHOUT_ROUTE] = {.blames = ROUTER},
+    [PROBLEM_FIREWALL_REJECTS] = {.blames = FIREWALL},
+
+    /* Hop tests. */
+    [PROBLEM_LOST_AT_ROUTER] = {.open = ROUTER},
+    [PROBLEM_LOST_AT_SWITCH] = {.open = ROUTER},
+    [PROBLEM_LOST_SOMEWHERE] = {.open = ROUTER | FIREWALL},
+    [PROBLEM_NODE_DROPS] = {.open = IN_NODE},
+    [PROBLEM_NODE_DROPS_SOME] = {.open = IN_NODE},
+    [PROBLEM_NODE_REJECTS] = {.open = IN_NODE},
+    [PROBLEM_NODE_WITHOUT_RULES] = {.open = NODE | PROXY},
+    [PROBLEM_NODE_REFUSES] = {.open = AFTER_LINK},
+    [PROBLEM_POD_SILENT] = {.open = AFTER_LINK},
+    [PROBLEM_POD_REFUSES] = {.open = NODE | PROXY | POD_PORT},
+
+    /* Connections of `explain`. */
+    [PROBLEM_POD_UNREACHABLE] = {.open = AFTER_LINK},
+    [PROBLEM_POD_NETWORK] = {.blames = POD_NETWORK},
+    [PROBLEM_PROXY_WITHOUT_RULES] = {.open = NODE | PROXY},
+    [PROBLEM_FORWARDING_BLOCKED] = {.open = POLICY, .blames = FIREWALL},
+    [PROBLEM_CANNOT_CONNECT] = {.open = CLIENT | ROUTER},
+    [PROBLEM_ROUTED_ELSEWHERE] = {.blames = CLIENT},
+    [PROBLEM_STALE_NEIGHBOR] = {.blames = CLIENT},
+    [PROBLEM_NEVER_ARRIVES] = {.blames = ROUTER},
+
+    /* BGP sessions. */
+    [PROBLEM_SESSION_DOWN] = {.open = SESSION},
+    [PROBLEM_NEIGHBOR_UNKNOWN] = {.blames = SESSION},
+    [PROBLEM_PEER_NOT_ADJACENT] = {.blames = SESSION},
+
+    /* What the objects suggest. */
+    [PROBLEM_OTHER_INTERFACE] = {.blames = LINK},
+    [PROBLEM_NODE_DOWN] = {.blames = NODE},
+    [PROBLEM_NODE_LOST] = {.blames = NODE},
+    [PROBLEM_NODE_WITHOUT_API] = {.blames = NODE},
+    [PROBLEM_SPEAKER_NOT_READY] = {.blames = NODE},
+    [PROBLEM_OTHER_PROXY] = {.blames = PROXY},
+    [PROBLEM_NO_PROXY] = {.blames = PROXY},
+    [PROBLEM_PROXY_NOT_READY] = {.blames = PROXY},
+    [PROBLEM_NETWORK_POLICY] = {.blames = POLICY},
+    [PROBLEM_TARGET_PORT] = {.blames = POD_PORT},
+    [PROBLEM_TARGET_PORT_UNDECLARED] = {.blames = POD_PORT},
+    [PROBLEM_PORT_PROTOCOL] = {.blames = POD_PORT},
+};
+
+bool problem_is_narrowed_by(const struct problem *seen, const struct problem *closer)
+{
+    return (parts[seen->code].open & parts[closer->code].blames) != 0;
+}
+
+const struct problem *problem_choose(const struct problem *seen, const struct problem *closer)
+{
+    return closer != NULL && problem_is_narrowed_by(seen, closer) ? closer : seen;
+}
