@@ -74,13 +74,14 @@ class Site:
         self.plane.apply(*(DEPLOY / "rbac" / f"{name}.yaml" for name in ("shared", "controller", "speaker")))
         authority = Authority(str(self.folder / "webhooks"))
         authority.server("tls", ["127.0.0.1"])
-        STEELLB.controller(self.plane, "--webhook-mode=enabled", "--disable-cert-rotation", f"--cert-dir={authority.folder}")
+        controller = STEELLB.controller(self.plane, "--webhook-mode=enabled", "--disable-cert-rotation", f"--cert-dir={authority.folder}")
         hooks = yaml.safe_load((OURS / "files" / "webhooks" / "validation.yaml").read_text())
         for hook in hooks["webhooks"]:
             hook["clientConfig"] = {"url": "https://127.0.0.1:9443" + hook["clientConfig"]["service"]["path"],
                                     "caBundle": base64.b64encode(authority.read("ca.crt")).decode()}
         self.admin.apply(hooks)
         until(self.refuses_overlap, PATIENCE, "the webhook")
+        return controller
 
     def refuses_overlap(self):
         try:
@@ -186,23 +187,131 @@ def test_a_failed_installation_does_not_affect_the_next(site):
     assert (site.specs(), site.helm("get values")) == before
 
 
+def deny(site, resource):
+    """An admission policy that rejects every write to the resource. Returns the function that removes it."""
+    group, name = "admissionregistration.k8s.io/v1", {"name": "deny"}
+    site.admin.create({"apiVersion": group, "kind": "ValidatingAdmissionPolicy", "metadata": name, "spec": {
+        "matchConstraints": {"resourceRules": [
+            {"apiGroups": ["metallb.io"], "apiVersions": ["*"], "operations": ["CREATE", "UPDATE"], "resources": [resource]}]},
+        "validations": [{"expression": "false", "message": "the policy forbids it"}]}})
+    site.admin.create({"apiVersion": group, "kind": "ValidatingAdmissionPolicyBinding", "metadata": name,
+                       "spec": {"policyName": "deny", "validationActions": ["Deny"]}})
+
+    def is_denied():
+        try:
+            site.run("kubectl", "label", resource, "--all", "a=b", "--dry-run=server", "--namespace", NAMESPACE)
+        except Refused as refusal:
+            return "the policy forbids it" in str(refusal)
+        return False
+
+    def allow():
+        site.admin.delete("ValidatingAdmissionPolicyBinding", "deny")
+        site.admin.delete("ValidatingAdmissionPolicy", "deny")
+        until(lambda: not is_denied(), PATIENCE, "the end of the policy")
+    until(is_denied, PATIENCE, "the policy")
+    return allow
+
+
+class Served:
+    """Two Services that a router reaches, with the pool `first` in revision 2."""
+
+    def __init__(self, site):
+        self.site = site
+        self.router = routed.Frr(site.net, "router", routed.ROUTER_AS, routed.ROUTER, routed.neighbors()).start()
+        routed.expect_bfd(self.router, False)
+        site.install(site.values(config(first=WHOLE)))
+        self.controller = site.start_controller()
+        self.speaker = STEELLB.speaker(site.plane, site.net, "oak", routed.AT["oak"])
+        for name, ip in IPS.items():
+            site.admin.create(service(name, loadBalancerIP=ip))
+            site.admin.create(endpoints(name, ["oak"]))
+        until(self.has_routes, PATIENCE, "the routes")
+
+    def has_routes(self):
+        return all(ip + "/32" in self.router.kernel_routes() for ip in IPS.values())
+
+    def has_webhook(self):
+        community = {"apiVersion": "metallb.io/v1beta1", "kind": "Community", "metadata": {"name": "elsewhere"}}
+        try:
+            self.site.admin.request("POST", self.site.admin.path("Community", "default") + "?dryRun=All", community)
+        except ApiError as error:
+            return "must be created in" in error.message
+        return False
+
+    def ask(self, *args):
+        return subprocess.run(self.site.net.command("plane", os.environ["STEELLB"], *args), env=self.site.env, text=True,
+                              capture_output=True, timeout=PATIENCE).stdout
+
+    def check_after_restart(self):
+        admin = self.site.admin
+        self.speaker.stop()
+        self.controller.stop()
+        until(lambda: not self.has_routes(), PATIENCE, "the end of the routes")
+        admin.create(service("new", loadBalancerIP="198.18.0.19"))
+        self.controller.start()
+        self.speaker.start()
+        until(lambda: ips(admin.get("Service", "new", "default")), PATIENCE, "an IP for a new Service")
+        admin.delete("Service", "new", "default")
+        until(self.has_routes, PATIENCE, "the routes")
+        until(self.has_webhook, PATIENCE, "the webhook")
+        assert not [e for e in admin.list("Event", "default") if e["reason"] == "ClearAssignment"]
+        assert "announced: " + IPS["high"] in self.ask("explain", "high")
+
+
 @pytest.mark.portability
-def test_a_rename_does_not_depend_on_other_values(site):
-    site.install(site.values(config(first=WHOLE)))
-    before = site.specs()
-    renamed = config(main=WHOLE)
-    renamed["ipAddressPools"]["first"] = None
-    mistake = ("--wait=false", "--set=speaker.enabled=true,speaker.resources.limits.memory=100MB")
-    refusal = "replaces IPAddressPool/first and also changes other values"
-    with pytest.raises(Refused, match=refusal):
-        site.install(site.values(renamed), *mistake)
-    with pytest.raises(Refused, match="quantities must match"):  # records the values, although the DaemonSet is rejected
-        site.helm("upgrade", OURS, FLAGS[1], site.values(config(first=WHOLE)), *mistake)
-    with pytest.raises(Refused, match=refusal):
-        site.helm("upgrade", OURS, FLAGS[1], site.values(renamed), *mistake)
-    assert site.specs() == before
-    site.install("--set=speaker.logLevel=debug")  # the remedy
-    site.install(site.values(renamed))
+@pytest.mark.parametrize("site", ["helm-4"], indirect=True)
+def test_a_field_conflict_leaves_a_working_configuration(site):
+    served = Served(site)
+
+    def fails(why, *command):
+        with pytest.raises(Refused, match=why) as refusal:
+            site.helm(*command)
+        return str(refusal.value)
+
+    def upgrade(objects):
+        return "upgrade", OURS, FLAGS[1], site.values(objects)
+
+    site.run("kubectl", "patch", "bgpadvertisement", "routed", "--namespace", NAMESPACE, "--type=merge",
+             '--patch={"spec":{"peers":["router","spare"]}}')
+    fails("conflict", *upgrade(config(main=WHOLE)))
+    assert {"first", "main"} <= site.specs().keys()
+    served.check_after_restart()
+    assert "unfinished Helm upgrade" in served.ask("status", "--cluster")
+    fails("overlaps", *upgrade(config(a=WHOLE, b=HIGH)))
+    fails("conflict", "rollback", 2)
+    fails("conflict", *upgrade(config(first=WHOLE)))
+    served.check_after_restart()
+    remedy = fails('Helm has not deleted IPAddressPool "main"', "rollback", 2, "--force-conflicts").split("`")[1]
+    served.check_after_restart()
+    site.run(*remedy.split())
+    site.helm(*upgrade(config(first=WHOLE)))
+    assert set(site.specs()) == {"first", "routed", "router"}
+
+
+def test_an_admission_policy_leaves_a_working_configuration(site):
+    """Helm writes a second BGPPeer for the router, and an advertisement for pools that it cannot write."""
+    served = Served(site)
+    allow = deny(site, "ipaddresspools")
+    with pytest.raises(Refused, match="the policy forbids it"):
+        site.upgrade(config("tor", main=LOW, second=HIGH))
+    served.check_after_restart()
+    with pytest.raises(Refused, match="cannot restore config") as refusal:
+        site.helm("rollback", 1)
+    site.run(*str(refusal.value).split("`")[1].split())  # the remedy
+    served.check_after_restart()
+    allow()
+    site.upgrade(config(third=WHOLE))
+    assert set(site.specs()) == {"third", "routed", "router"}
+
+
+@pytest.mark.portability
+def test_a_rename_can_change_other_values(site):
+    served = Served(site)
+    mistake = "--set=speaker.enabled=true,speaker.resources.limits.memory=100MB"
+    with pytest.raises(Refused, match="quantities must match"):
+        site.helm("upgrade", OURS, FLAGS[1], site.values(config(main=WHOLE)), mistake)
+    served.check_after_restart()
+    site.helm("upgrade", OURS, FLAGS[1], site.values(config(main=WHOLE)), "--set=speaker.logLevel=debug")
     assert set(site.specs()) == {"main", "routed", "router"}
 
 

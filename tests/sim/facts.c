@@ -102,10 +102,12 @@ static bool is_valid(void)
 {
     CLEANUP(fault_list_done) struct fault_list faults = {0};
     CLEANUP(fault_list_done) struct fault_list warnings = {0};
+    struct config_input in;
     struct snapshot *cfg;
 
     store_kinds(true);
-    if (config_build_from_store(&cfg, state.store, HOME_NAMESPACE, &faults, &warnings) < 0)
+    in = config_input_from(state.store, HOME_NAMESPACE);
+    if (config_build(&cfg, &in, &faults, &warnings) < 0)
         return false;
     snapshot_unref(cfg);
     return true;

@@ -148,6 +148,7 @@ foreach name, deps : {
   'config/print': [config_world, manifest],
   'config/snapshot': [config_world],
   'config/texts': [config_world],
+  'config/upgrade': [config_world],
   'config/usable': [config_world],
   'config/warnings': [config_world],
   'controller/controller_options': [controller],

@@ -3,6 +3,7 @@
 
 #include "base/map.h"
 #include "base/text.h"
+#include "config/config_upgrade.h"
 #include "decide/decide.h"
 #include "diagnose/plan_answers.h"
 #include "diagnose/plan_backends.h"
@@ -107,6 +108,14 @@ static void note_about(struct cluster_status *s, const char *subject, const char
 {
     note_add(s, arena_printf(s->arena, "%s: %s", subject, text),
              arena_printf(s->arena, "%s: %s", subject, brief));
+}
+
+static void note_upgrade(struct cluster_status *s, const struct plan *p)
+{
+    for (size_t i = 0; i < p->warnings.count; i++) {
+        if (str_eq(p->warnings.items[i].message, CONFIG_UPGRADE_WARNING))
+            note_add(s, CONFIG_UPGRADE_WARNING, CONFIG_UPGRADE_WARNING);
+    }
 }
 
 static struct string_list names_new(struct arena *a, size_t room)
@@ -639,6 +648,7 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
     }
     note_drained(s, p);
     note_diversion(s, p);
+    note_upgrade(s, p);
     check_rights(s, p);
     before = s->cause_count;
     check_configuration(s, p);

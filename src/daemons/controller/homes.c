@@ -4,7 +4,7 @@
 #include "base/map.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "config/config.h"
+#include "config/config_upgrade.h"
 #include "controller/l2_reports.h"
 #include "decide/placement.h"
 #include "kube/kube_api.h"
@@ -164,15 +164,33 @@ static void world_forget(struct homes *h)
     h->arena = NULL;
 }
 
+static struct config_input input_of(const struct homes *h, struct arena *a)
+{
+    const struct cluster *cluster = h->options.cluster;
+    struct config_input in = config_input_from(h->store, cluster->namespace);
+    const struct object *notice = config_upgrade_notice(store_list(cluster->store, OBJ_COMMUNITY));
+
+    if (notice == NULL)
+        return in;
+    in.communities = (struct object_list){arena_memdup(a, &notice, sizeof(notice)), 1};
+    (void)config_upgrade_complete(&in, 1u << OBJ_IP_ADDRESS_POOL | 1u << OBJ_L2_ADVERTISEMENT,
+                                  store_list(cluster->store, OBJ_SERVICE), a);
+    return in;
+}
+
 /* False while the configuration is invalid. */
 static bool world_read(struct homes *h)
 {
     CLEANUP(fault_list_done) struct fault_list faults = {0}, warnings = {0};
+    CLEANUP(arena_freep) struct arena *a = NULL;
     const char *namespace = h->options.cluster->namespace;
+    struct config_input in;
 
     if (h->cfg != NULL)
         return true;
-    if (config_build_from_store(&h->cfg, h->store, namespace, &faults, &warnings) < 0) {
+    a = arena_new();
+    in = input_of(h, a);
+    if (config_build(&h->cfg, &in, &faults, &warnings) < 0) {
         h->cfg = NULL;
         return false;
     }
@@ -391,6 +409,15 @@ void homes_on_advertisements(struct homes *h)
     watch_stop(h);
     on_rights(h);
     ask_all(h); /* their homes are removed */
+}
+
+void homes_on_communities(struct homes *h)
+{
+    if (!h->is_synced)
+        return;
+    world_forget(h);
+    h->all_are_due = true;
+    timer_soon(&h->work);
 }
 
 /* --- start and end --- */

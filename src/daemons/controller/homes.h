@@ -27,6 +27,9 @@ DEFINE_CLEANUP(struct homes, homes_free);
 /* The L2Advertisements in the store have changed. */
 void homes_on_advertisements(struct homes *h);
 
+/* The Communities have changed. One of them can be the notice of a Helm upgrade. */
+void homes_on_communities(struct homes *h);
+
 /* The node to write into the annotation; NULL: leave it as it is; "": remove it, since steady
  * placement does not apply. Valid until the next call. `is_outdated`: the Service was written
  * since. */

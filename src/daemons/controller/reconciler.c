@@ -15,7 +15,7 @@
 #include "base/mono.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "config/config.h"
+#include "config/config_upgrade.h"
 #include "controller/allocator.h"
 #include "controller/homes.h"
 #include "controller/kept_addresses.h"
@@ -137,16 +137,20 @@ static enum pools_outcome pools_read(struct snapshot **ret, struct store *store,
                                      struct text *fault, struct fault_list *warnings)
 {
     struct config_input all = config_input_from(store, namespace);
-    const struct config_input in = {.namespace = namespace,
-                                    .pools = all.pools,
-                                    .communities = all.communities,
-                                    .namespaces = all.namespaces,
-                                    .nodes = all.nodes,
-                                    .gateways = all.gateways,
-                                    .services = all.services};
+    struct config_input in = {.namespace = namespace,
+                              .pools = all.pools,
+                              .communities = all.communities,
+                              .namespaces = all.namespaces,
+                              .nodes = all.nodes,
+                              .gateways = all.gateways,
+                              .services = all.services};
     CLEANUP(fault_list_done) struct fault_list faults = {0};
     CLEANUP(snapshot_unrefp) struct snapshot *cfg = NULL;
+    CLEANUP(arena_freep) struct arena *arena = arena_new();
 
+    if (config_upgrade_notice(in.communities) != NULL) /* listing the Services sorts them */
+        (void)config_upgrade_complete(&in, 1u << OBJ_IP_ADDRESS_POOL | 1u << OBJ_COMMUNITY,
+                                      store_list(store, OBJ_SERVICE), arena);
     if (config_build(&cfg, &in, &faults, warnings) < 0) {
         add_faults(fault, &faults);
         return POOLS_FAULTY;
@@ -576,6 +580,8 @@ static void on_change(void *arg, const struct kube_change *change)
         prefixes_on_pools(r->prefixes);
     if (change->kind == OBJ_IP_ADDRESS_POOL && change->after == NULL)
         pool_wait_on_deletion(r->pool_wait);
+    if (change->kind == OBJ_COMMUNITY)
+        homes_on_communities(r->homes);
     if (r->cfg != NULL)
         kube_upgrade_on_change(&r->upgrade, change);
     if (!concerns_config(r, change))

@@ -12,6 +12,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "config/config_upgrade.h"
 #include "config/config_usable.h"
 #include "decide/ranking.h"
 #include "model/node_drain.h"
@@ -82,10 +83,9 @@ static void read_usable(const struct speaker_config *c, const struct config_inpu
     }
 }
 
-static void read_ours(struct speaker *sp, struct reading *r)
+static void read_ours(struct speaker *sp, struct config_input in, struct reading *r)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct config_input in = config_input_from(sp->cluster.store, sp->cluster.namespace);
     const struct object *node = store_find(sp->cluster.store, OBJ_NODE, "", sp->options->node);
     const struct label_set none = {0}, *labels = node != NULL ? &node->meta.labels : &none;
 
@@ -98,11 +98,32 @@ static void read_ours(struct speaker *sp, struct reading *r)
         read_usable(&sp->config, &in, r);
 }
 
+static struct object_list all_services(const struct speaker *sp, struct arena *a)
+{
+    const struct object **items = arena_calloc(a, sp->services.by_key.count, sizeof(*items));
+    size_t count = 0;
+
+    MAP_EACH (&sp->services.by_key, e) {
+        const struct object *o = service_object(e->value, a);
+
+        if (o != NULL)
+            items[count++] = o;
+    }
+    return (struct object_list){.items = items, .count = count};
+}
+
 static void read_config(struct speaker *sp, struct reading *r)
 {
-    if (config_build_from_store(&r->cfg, sp->cluster.store, sp->cluster.namespace, &r->faults,
-                                &r->warnings) < 0)
-        read_ours(sp, r);
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    struct config_input in = config_input_from(sp->cluster.store, sp->cluster.namespace);
+    const struct object *notice = config_upgrade_notice(in.communities);
+
+    if (notice != NULL)
+        notice = config_upgrade_complete(&in, CONFIG_UPGRADE_ALL_KINDS, all_services(sp, a), a);
+    if (config_build(&r->cfg, &in, &r->faults, &r->warnings) < 0)
+        read_ours(sp, in, r);
+    if (notice != NULL)
+        fault_add(&r->warnings, notice, CONFIG_UPGRADE_WARNING);
 }
 
 /* --- detecting an unchanged configuration --- */

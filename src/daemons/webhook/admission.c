@@ -3,7 +3,7 @@
 #include "webhook/admission.h"
 
 #include "base/text.h"
-#include "config/config.h"
+#include "config/config_upgrade.h"
 #include "model/chart_upgrade.h"
 #include "webhook/admission_upgrade.h"
 
@@ -18,7 +18,8 @@ struct admission_set {
     const char *namespace; /* of MetalLB */
     unsigned kinds;        /* 1u << kind, of the kinds to check */
     unsigned watched_kinds;
-    bool pools_await_advs; /* do not warn about a pool without advertisement */
+    bool pools_await_advs;  /* do not warn about a pool without advertisement */
+    bool completes_upgrade; /* check what the daemons use (config/config_upgrade.h) */
 };
 
 /* --- references to kinds that are not checked are removed, as in MetalLB --- */
@@ -122,6 +123,8 @@ static struct snapshot *build(const struct admission_set *set, bool for_advice,
     struct snapshot *snapshot;
 
     in.pools_await_advs = set->pools_await_advs;
+    if (set->completes_upgrade)
+        (void)config_upgrade_complete(&in, set->kinds, store_list(set->store, OBJ_SERVICE), arena);
     reset_all(arena, &in.peers, for_advice);
     reset_all(arena, &in.bgp_advs, for_advice);
     return config_build(&snapshot, &in, faults, warnings) == 0 ? snapshot : NULL;
@@ -505,7 +508,7 @@ unsigned admission_upgrade_needs(const struct admission_question *q,
 
     if (o == NULL || !str_eq(o->meta.namespace, namespace))
         return 0;
-    if (chart_upgrade_objects(q->object) != NULL)
+    if (chart_upgrade_proposal(q->object) != NULL || chart_upgrade_is_last_check(q->object))
         return v->code == 200 ? WHOLE | SET(OBJ_SERVICE) : 0;
     return (v->code != 200 || v->warning_count > 0) &&
                    label_find(&o->meta.labels, CHART_LABEL_CONFIG) != NULL
@@ -516,27 +519,45 @@ unsigned admission_upgrade_needs(const struct admission_question *q,
 static void judge_notice(struct admission_verdict *v, const struct object *notice,
                          const struct admission_world *world)
 {
-    const struct admission_set set = {
-        .store = world->store, .namespace = world->namespace, .kinds = WHOLE};
+    struct admission_set set = {.store = world->store,
+                                .namespace = world->namespace,
+                                .kinds = WHOLE,
+                                .completes_upgrade = true};
     CLEANUP(findings_done) struct findings old = {0};
     CLEANUP(findings_done) struct findings new = {0};
     CLEANUP(snapshot_unrefp) struct snapshot *before = build(&set, true, &old.faults, &old.advice);
     CLEANUP(snapshot_unrefp) struct snapshot *after = NULL;
 
     admission_upgrade_apply(world->store, notice, &new.faults);
+    set.completes_upgrade = false;
     after = build(&set, true, &new.faults, &new.advice);
     if (before != NULL && after != NULL)
         admission_upgrade_losses(&new.faults, world->store, notice, before, after);
     refuse(v, &new.faults, &old.faults, &notice->meta);
 }
 
+/* After two failures, Helm no longer knows what the first one has created, and leaves it. */
+static void judge_last_check(struct admission_verdict *v, const struct object *check,
+                             const struct admission_world *world)
+{
+    CLEANUP(arena_freep) struct arena *arena = arena_new();
+    CLEANUP(fault_list_done) struct fault_list leftovers = {0};
+    struct config_input in = config_input_from(world->store, world->namespace);
+    const struct object *notice =
+        config_upgrade_complete(&in, WHOLE, store_list(world->store, OBJ_SERVICE), arena);
+
+    if (notice != NULL)
+        admission_upgrade_leftovers(&leftovers, world->store, notice);
+    refuse(v, &leftovers, &(struct fault_list){0}, &check->meta);
+}
+
 void admission_judge_upgrade(struct admission_verdict *v, const struct admission_question *q,
                              const struct admission_world *world)
 {
-    bool is_notice = chart_upgrade_objects(q->object) != NULL, was_admitted = v->code == 200,
+    bool is_notice = chart_upgrade_proposal(q->object) != NULL, was_admitted = v->code == 200,
          is_advised;
     const struct object *notice =
-        is_notice ? q->object : admission_upgrade_find_notice(world->store);
+        is_notice ? q->object : config_upgrade_notice(store_list(world->store, OBJ_COMMUNITY));
     CLEANUP(fault_list_done) struct fault_list unused = {0};
 
     if (notice == NULL)
@@ -547,9 +568,11 @@ void admission_judge_upgrade(struct admission_verdict *v, const struct admission
         judge_notice(v, notice, world);
         return;
     }
-    /* A hook can delete an object only by creating it once more. */
-    if (q->object != NULL &&
-        label_find(&q->object->meta.annotations, "helm.sh/hook-delete-policy") != NULL)
+    if (chart_upgrade_is_last_check(q->object)) {
+        judge_last_check(v, q->object, world);
+        return;
+    }
+    if (q->object != NULL && admission_upgrade_is_deletion(q->object))
         return;
     admission_upgrade_apply(world->store, notice, &unused);
     if (q->object != NULL) /* or its faults would count as old ones */

@@ -5,35 +5,11 @@
 #include "model/annotations.h"
 #include "model/chart_upgrade.h"
 #include "model/decode.h"
+#include "model/json_text.h"
 #include "model/lint.h"
 #include "model/selector.h"
 
 #include <stdlib.h>
-
-const struct object *admission_upgrade_find_notice(struct store *live)
-{
-    struct object_list all = store_list(live, OBJ_COMMUNITY);
-
-    for (size_t i = 0; i < all.count; i++) {
-        if (chart_upgrade_objects(all.items[i]) != NULL)
-            return all.items[i];
-    }
-    return NULL;
-}
-
-static bool is_of_first_revision(const struct object *notice)
-{
-    return label_find(&notice->meta.labels, CHART_LABEL_FIRST) != NULL;
-}
-
-/* Helm leaves an object with the policy `keep`. If the chart has set that, a hook deletes it. */
-static bool ends_with_entry(const struct meta *m, const struct object *notice)
-{
-    return label_find(&m->labels, CHART_LABEL_CONFIG) != NULL &&
-           (!str_eq(label_find(&m->annotations, "helm.sh/resource-policy"), "keep") ||
-            (label_find(&m->annotations, "chart.steellb.io/created-by-hook") != NULL &&
-             !is_of_first_revision(notice)));
-}
 
 static void remove_entries(struct store *store, enum object_kind kind, const struct object *notice)
 {
@@ -42,7 +18,7 @@ static void remove_entries(struct store *store, enum object_kind kind, const str
     size_t count = 0;
 
     for (size_t i = 0; i < all.count; i++) {
-        if (ends_with_entry(&all.items[i]->meta, notice))
+        if (chart_upgrade_owns(notice, &all.items[i]->meta))
             ending[count++] = &all.items[i]->meta;
     }
     for (size_t i = 0; i < count; i++)
@@ -68,7 +44,7 @@ static void add_entry(struct store *store, const json_t *doc, bool is_strict,
 void admission_upgrade_apply(struct store *store, const struct object *notice,
                              struct fault_list *faults)
 {
-    json_t *objects = json_loads(chart_upgrade_objects(notice), 0, NULL);
+    json_t *objects = json_loads(chart_upgrade_proposal(notice), 0, NULL);
 
     if (!json_is_array(objects))
         fault_add(faults, notice,
@@ -79,6 +55,47 @@ void admission_upgrade_apply(struct store *store, const struct object *notice,
         add_entry(store, json_array_get(objects, i),
                   label_find(&notice->meta.labels, CHART_LABEL_STRICT) != NULL, faults);
     json_decref(objects);
+}
+
+static bool has_entry(const json_t *objects, const struct object *o)
+{
+    for (size_t i = 0; i < json_array_size(objects); i++) {
+        const json_t *doc = json_array_get(objects, i);
+
+        if (str_eq(json_member_text(doc, "kind"), object_kind_name(o->kind)) &&
+            str_eq(json_member_text(json_object_get(doc, "metadata"), "name"), o->meta.name))
+            return true;
+    }
+    return false;
+}
+
+void admission_upgrade_leftovers(struct fault_list *faults, struct store *live,
+                                 const struct object *notice)
+{
+    json_t *objects = json_loads(chart_upgrade_proposal(notice), 0, NULL);
+
+    for (unsigned kind = OBJ_IP_ADDRESS_POOL; kind <= OBJ_COMMUNITY; kind++) {
+        struct object_list all = store_list(live, (enum object_kind)kind);
+
+        for (size_t i = 0; i < all.count; i++) {
+            const struct object *o = all.items[i];
+
+            if (chart_upgrade_owns(notice, &o->meta) && !has_entry(objects, o) &&
+                !admission_upgrade_is_deletion(o))
+                fault_add(
+                    faults, o,
+                    "Helm has not deleted %s \"%s\", which a failed upgrade has left; after a "
+                    "rollback, run `kubectl delete secret -n %s -l status=pending-rollback`; "
+                    "then upgrade with the values that you want",
+                    object_kind_name(o->kind), o->meta.name, o->meta.namespace);
+        }
+    }
+    json_decref(objects);
+}
+
+bool admission_upgrade_is_deletion(const struct object *o)
+{
+    return label_find(&o->meta.annotations, "helm.sh/hook-delete-policy") != NULL;
 }
 
 /* --- what still depends on an old name --- */
@@ -232,7 +249,7 @@ void admission_upgrade_losses(struct fault_list *faults, struct store *result,
     struct object_list services = store_list(result, OBJ_SERVICE);
     struct object_list advs = store_list(result, OBJ_BGP_ADVERTISEMENT);
 
-    for (size_t i = 0; is_of_first_revision(notice) && i < services.count; i++) {
+    for (size_t i = 0; chart_upgrade_is_to_first(notice) && i < services.count; i++) {
         if (!goes_down(&services.items[i]->service, before, after))
             continue;
         fault_add(

@@ -6,12 +6,17 @@
 #include "model/snapshot.h"
 #include "model/store.h"
 
-const struct object *admission_upgrade_find_notice(struct store *live);
-
 /* Replaces the chart's objects in the store with those of the notice. Adds a fault for each one
  * that violates its schema. */
 void admission_upgrade_apply(struct store *store, const struct object *notice,
                              struct fault_list *faults);
+
+/* Adds a fault for each object that the upgrade should have deleted. */
+void admission_upgrade_leftovers(struct fault_list *faults, struct store *live,
+                                 const struct object *notice);
+
+/* A hook can delete an object only by creating it once more. Is this such an object? */
+bool admission_upgrade_is_deletion(const struct object *o);
 
 /* Adds a fault for each Service or advertisement in `result` that a renamed, split or merged object
  * or a mistyped pool name would leave behind. Merely deleting a pool, a peer or an advertisement is

@@ -184,7 +184,7 @@ static void on_upgrade_lists(void *arg, const char *error, bool is_complete)
     i->lists = NULL;
     if (error == NULL) {
         admission_judge_upgrade(&verdict, &i->question, &world);
-    } else if (chart_upgrade_objects(i->question.object) != NULL) {
+    } else if (chart_upgrade_proposal(i->question.object) != NULL) {
         admission_verdict_done(&verdict);
         admission_refuse(&verdict, 403, error);
     }

@@ -135,11 +135,3 @@ int config_build(struct snapshot **ret, const struct config_input *in, struct fa
     *ret = snap;
     return 0;
 }
-
-int config_build_from_store(struct snapshot **ret, struct store *s, const char *namespace,
-                            struct fault_list *faults, struct fault_list *warnings)
-{
-    const struct config_input in = config_input_from(s, namespace);
-
-    return config_build(ret, &in, faults, warnings);
-}

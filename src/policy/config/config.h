@@ -12,18 +12,10 @@
 #include "model/store.h"
 #include "model/unrendered.h"
 
-/*
- * Builds the snapshot from all objects of a store. Returns 0 and a snapshot with one reference, or
- * -EINVAL and at least one fault. Warnings are added in both cases: references to pools and peers
- * that do not exist, selectors that match nothing, settings without effect.
- */
-NODISCARD int config_build_from_store(struct snapshot **ret, struct store *s, const char *namespace,
-                                      struct fault_list *faults, struct fault_list *warnings);
-
 /* Ends each error about the Secret of the named BGPPeer, as in MetalLB. */
 #define CONFIG_SECRET_ERROR "failed to parse peer %s password secret"
 
-/* --- building from selected objects --- */
+/* --- building --- */
 
 struct config_input {
     const char *namespace; /* MetalLB's own; Secrets are looked up here */
@@ -39,6 +31,11 @@ struct config_input {
 /* Collects the relevant objects of a store. The lists are borrowed from the store. */
 struct config_input config_input_from(struct store *s, const char *namespace);
 
+/*
+ * Returns 0 and a snapshot with one reference, or -EINVAL and at least one fault. Warnings are
+ * added in both cases: references to pools and peers that do not exist, selectors that match
+ * nothing, settings without effect.
+ */
 NODISCARD int config_build(struct snapshot **ret, const struct config_input *in,
                            struct fault_list *faults, struct fault_list *warnings);
 

@@ -2,7 +2,7 @@
 #include "plan/plan.h"
 
 #include "base/search.h"
-#include "config/config.h"
+#include "config/config_upgrade.h"
 #include "decide/decide_balance.h"
 #include "decide/decide_sharing.h"
 #include "ipam/ipam_nodes.h"
@@ -480,6 +480,15 @@ const char *plan_kept_text(const struct plan *p)
     return o != NULL ? label_find(&o->config_map.data, KEPT_KEY) : NULL;
 }
 
+static void complete_upgrade(struct plan *p, struct config_input *in)
+{
+    const struct object *notice = config_upgrade_complete(
+        in, CONFIG_UPGRADE_ALL_KINDS, store_list(p->store, OBJ_SERVICE), p->arena);
+
+    if (notice != NULL)
+        fault_add(&p->warnings, notice, CONFIG_UPGRADE_WARNING);
+}
+
 /* --- the public functions --- */
 
 struct plan *plan_new(struct store *store, const struct plan_options *options,
@@ -512,6 +521,7 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
     if (options->is_standalone)
         plan_nodes_refuse(p, in.pools);
     in.unrendered = options->unrendered;
+    complete_upgrade(p, &in);
     r = config_build(&p->cfg, &in, &p->faults, &p->warnings);
     if (r < 0 || p->faults.count > 0) {
         p->cfg = snapshot_unref(p->cfg);

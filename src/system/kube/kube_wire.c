@@ -304,8 +304,9 @@ static void set_type(struct arena *a, struct value *doc, enum object_kind kind)
 
 static bool is_annotation_kept(const char *key)
 {
-    static const char *const prefixes[] = {"metallb.io/", "metallb.universe.tf/", "steellb.io/",
-                                           "chart.steellb.io/", "helm.sh/resource-policy"};
+    static const char *const prefixes[] = {
+        "metallb.io/",       "metallb.universe.tf/",    "steellb.io/",
+        "chart.steellb.io/", "helm.sh/resource-policy", "helm.sh/hook-delete-policy"};
 
     for (size_t i = 0; i < ARRAY_SIZE(prefixes); i++) {
         if (strncmp(key, prefixes[i], strlen(prefixes[i])) == 0)

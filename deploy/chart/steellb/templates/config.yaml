@@ -12,7 +12,8 @@ not see the policy. It would otherwise report the object as kept, while deleting
 Without server-side apply, as in Helm 3, the upgrade that takes an object over does not change it, and neither does a later upgrade with
 the same values. That upgrade therefore fails if it has an edit. A revision with hooks has a ConfigMap, by which the next one knows that.
 
-Two more hooks enclose an upgrade or a rollback, so that it is checked and applied as a whole. See src/core/model/chart_upgrade.h.
+More hooks enclose an upgrade or a rollback, so that it is checked and applied as a whole. See src/core/model/chart_upgrade.h. Helm deletes
+only objects of the last successful revision, so after a failure, hooks also delete the objects that have no entry.
 */}}
 {{- include "steellb.restoreSections" . }}
 {{- $kinds := list
@@ -31,7 +32,12 @@ Two more hooks enclose an upgrade or a rollback, so that it is checked and appli
 {{- $hasEdits := false }}
 {{- $editedKinds := list }}
 {{- $unlabeled := "" }}
-{{- $removed := list }}
+{{- $notice := printf "%s-config-upgrade" (include "steellb.fullname" .) }}
+{{- $check := printf "%s-config-check" (include "steellb.fullname" .) }}
+{{- $hasCluster := lookup "v1" "Namespace" "" "kube-system" }}
+{{- $hasCommunities := .Capabilities.APIVersions.Has "metallb.io/v1beta1/Community" }}
+{{- $hasFailed := false }}
+{{- if $hasCommunities }}{{ $hasFailed = lookup "metallb.io/v1beta1" "Community" $namespace $notice }}{{ end }}
 {{- $defaults := dict "autoAssign" true "avoidBuggyIPs" false "aggregationLength" 32 "aggregationLengthV6" 128 "peerPort" 179
   "disableMP" false "dualStackAddressFamily" false }}
 {{- range $weight, $row := $kinds }}
@@ -40,6 +46,7 @@ Two more hooks enclose an upgrade or a rollback, so that it is checked and appli
 {{- $kind := index $row 2 }}
 {{- $hasType := $.Capabilities.APIVersions.Has (printf "%s/%s" $version $kind) }}
 {{- $kept := dict }}
+{{- $left := dict }}
 {{- $existing := dict }}
 {{- /* A BGPPeer is listed in its storage version, which needs no conversion webhook. */}}
 {{- if and $hasType $.Release.IsUpgrade }}
@@ -48,8 +55,10 @@ Two more hooks enclose an upgrade or a rollback, so that it is checked and appli
 {{- $_ := set $existing .metadata.name . }}
 {{- if and (dig "metadata" "labels" $label "" .) (not (kindIs "map" (get $entries .metadata.name))) }}
 {{- $hasEdits = true }}
-{{- if or (hasKey $kept .metadata.name) (ne (dig "metadata" "annotations" "helm.sh/resource-policy" "" .) "keep") }}
-{{- $removed = append $removed (printf "%s/%s" $kind .metadata.name) }}
+{{- $notes := .metadata.annotations | default dict }}
+{{- $isOurs := or (eq (get $notes "meta.helm.sh/release-name") $.Release.Name) (hasKey $notes "helm.sh/hook-delete-policy") }}
+{{- if and $hasFailed $isOurs (ne (get $notes "helm.sh/resource-policy") "keep") }}
+{{- $_ := set $left .metadata.name . }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -62,7 +71,7 @@ Two more hooks enclose an upgrade or a rollback, so that it is checked and appli
 {{- $isHook := false }}
 {{- if not $hasType }}
 {{- $crd := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" (printf "%s.metallb.io" (index $row 3)) }}
-{{- $isHook = and (not $crd) (lookup "v1" "Namespace" "" "kube-system") }}
+{{- $isHook = and (not $crd) $hasCluster }}
 {{- end }}
 {{- $wanted := mergeOverwrite (deepCopy $defaults) ($entry.spec | default dict) | toJson }}
 {{- $live := "" }}
@@ -86,6 +95,10 @@ Two more hooks enclose an upgrade or a rollback, so that it is checked and appli
 {{- if and (not $isApplied) (ne $wanted $live) (lookup "v1" "ConfigMap" $namespace $hooks) }}
 {{- fail (printf "config.%s.%s: this upgrade takes the %s over from a hook, and Helm 3 cannot change it in the same step. Upgrade once with its current spec, or make the same change with `kubectl edit` first. Its current spec is %s" (index $row 0) $name $kind (toJson .spec)) }}
 {{- end }}
+{{- end }}
+{{- if $hasCluster }}
+{{- $checksum := list $labels $annotations (omit ($entry.spec | default dict) "password") | toJson | sha256sum | trunc 16 }}
+{{- $_ := set $annotations "chart.steellb.io/entry" $checksum }}
 {{- end }}
 {{- if or $isHook (hasKey $kept $name) }}
 {{- $_ := merge $annotations (dict $marker $.Release.Name "helm.sh/resource-policy" "keep") }}
@@ -112,7 +125,7 @@ Two more hooks enclose an upgrade or a rollback, so that it is checked and appli
 {{- end }}
 {{- end }}
 
-{{- range $name, $live := $kept }}
+{{- range $name, $live := merge $left $kept }}
 ---
 apiVersion: {{ $version }}
 kind: {{ $kind }}
@@ -122,7 +135,7 @@ metadata:
   labels:
     {{ $label }}: "true"
   annotations:
-    helm.sh/hook: post-upgrade,post-rollback
+    helm.sh/hook: post-upgrade{{ if hasKey $kept $name }},post-rollback{{ end }}
     helm.sh/hook-weight: {{ $weight | quote }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
@@ -135,69 +148,42 @@ spec:
 {{- end }}
 
 {{- /*
-If the API server rejects any object, Helm writes the others and deletes none. A renamed pool would then overlap its old self, and Helm 3
-could not roll that back. The webhook can vouch only for `config`, so an upgrade that replaces an object must change no other values. The
-image is exempt, because the API server accepts any image, and `make install` always sets it. A ConfigMap has the checksum of the other
-values, and the revision that introduced them. They count as tested unless that revision has failed.
-*/}}
-{{- $record := printf "%s-config-values" (include "steellb.fullname" .) }}
-{{- $recorded := (lookup "v1" "ConfigMap" $namespace $record).data }}
-{{- $checksum := omit .Values "config" "image" "packaged" "defaults" | toJson | sha256sum }}
-{{- $revision := toString .Release.Revision }}
-{{- with $recorded }}
-{{- $history := lookup "v1" "Secret" $namespace (printf "sh.helm.release.v1.%s.v%s" $.Release.Name .revision) }}
-{{- if and (eq .checksum $checksum) (ne (dig "metadata" "labels" "status" "" $history) "failed") }}
-{{- $revision = .revision }}
-{{- else if and $removed $editedKinds }}
-{{- fail (printf "config: this upgrade replaces %s and also changes other values, so a failure would leave both the old and the new objects. First upgrade without changing config, and then change only config" (join ", " $removed)) }}
-{{- end }}
-{{- end }}
-{{- if or $recorded (and $objects (lookup "v1" "Namespace" "" "kube-system")) }}
----
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: {{ $record }}
-  namespace: {{ $namespace }}
-  labels:
-    {{- include "steellb.labels" . | nindent 4 }}
-data:
-  checksum: {{ $checksum | quote }}
-  revision: {{ $revision | quote }}
-{{- end }}
-
-{{- /*
 With the policy Fail, the hooks need a working controller, and must not prevent the rollback of a broken one. The annotations of an object
-are limited to 256 KiB. The last lookup is empty without a cluster.
+are limited to 256 KiB.
 */}}
-{{- $notice := printf "%s-config-upgrade" (include "steellb.fullname" .) }}
-{{- if and (or $objects $hasEdits) (not $hasHooks) (lt (len (toJson $objects)) 250000) (.Capabilities.APIVersions.Has "metallb.io/v1beta1/Community") (lookup "v1" "Namespace" "" "kube-system") }}
+{{- if and (or $objects $hasEdits $hasFailed) (not $hasHooks) (lt (len (toJson $objects)) 250000) $hasCommunities $hasCluster }}
 {{- $events := list }}
-{{- if or $hasEdits (lookup "metallb.io/v1beta1" "Community" $namespace $notice) }}{{ $events = append $events "upgrade" }}{{ end }}
+{{- if or $hasEdits $hasFailed }}{{ $events = append $events "upgrade" }}{{ end }}
 {{- if ne .Values.crds.validationFailurePolicy "Fail" }}{{ $events = append $events "rollback" }}{{ end }}
 {{- if $events }}
 {{- range $phase := list "pre" "post" }}
+{{- range $name := list $check $notice }}
 ---
 apiVersion: metallb.io/v1beta1
 kind: Community
 metadata:
-  name: {{ $notice }}
+  name: {{ $name }}
   {{- /* Flux passes hooks through Kustomize, which refuses the same object twice. Helm adds the namespace afterwards. */}}
   {{- if eq $phase "pre" }}
   namespace: {{ $namespace }}
   {{- end }}
-  {{- if and (has "upgrade" $events) (not (hasPrefix "v3" $.Capabilities.HelmVersion.Version)) }}
+  {{- if and (eq $phase "post") (eq $name $check) }}
+  labels:
+    chart.steellb.io/last-check: "true"
+  {{- else if and (has "upgrade" $events) (not (hasPrefix "v3" $.Capabilities.HelmVersion.Version)) }}
   labels:
     chart.steellb.io/strict: "true"
   {{- end }}
   annotations:
     helm.sh/hook: {{ $phase }}-{{ join (printf ",%s-" $phase) $events }}
-    helm.sh/hook-weight: "10"
+    helm.sh/hook-weight: {{ ternary "9" "10" (eq $name $check) | quote }}
     {{- if eq $phase "pre" }}
-    chart.steellb.io/objects: {{ toJson $objects | quote }}
-    {{- else }}
+    chart.steellb.io/{{ ternary "proposed" "objects" (eq $name $check) }}: {{ toJson $objects | quote }}
+    {{- end }}
+    {{- if or (eq $phase "post") (eq $name $check) }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     {{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -208,14 +194,14 @@ metadata:
 apiVersion: metallb.io/v1beta1
 kind: Community
 metadata:
-  name: {{ $notice }}
+  name: {{ $check }}
   namespace: {{ $namespace }}
   labels:
     chart.steellb.io/first-revision: "true"
   annotations:
     helm.sh/hook: pre-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    chart.steellb.io/objects: "[]"
+    chart.steellb.io/proposed: "[]"
 {{- end }}
 ---
 apiVersion: v1
