@@ -26,6 +26,7 @@ WHOLE, LOW, HIGH = "198.18.0.10-198.18.0.19", "198.18.0.10-198.18.0.14", "198.18
 IPS = {"low": "198.18.0.12", "high": "198.18.0.17"}
 # Without Pods, `--wait` waits only for the CRDs.
 FLAGS = ("--wait", "--set=controller.enabled=false,speaker.enabled=false,frrk8s.enabled=false")
+LATE_CRDS = ["--apiserver-count=3"]  # the API server then serves a new CRD after 5 s
 
 
 def config(peer="router", **pools):
@@ -104,10 +105,11 @@ def site(request):
     reason = netns.missing() or routed.Frr.missing()
     if reason:
         pytest.skip(reason)
+    module, server_args = request.param if isinstance(request.param, tuple) else (request.param, ())
     with netns.Net() as net:
         routed.build_wires(net)
-        with ControlPlane(net=net, ns="plane", address=routed.PLANE) as plane:
-            yield Site(net, plane, request.param)
+        with ControlPlane(net=net, ns="plane", address=routed.PLANE, args=server_args) as plane:
+            yield Site(net, plane, module)
 
 
 def test_an_upgrade_works_or_changes_nothing(site):
@@ -328,3 +330,18 @@ def test_an_interrupted_installation_does_not_affect_the_next(site):
     assert install.returncode == 130
     site.install()
     assert (site.specs(), site.helm("get values")) == before
+
+
+@pytest.mark.parametrize("site", [("kubectl", LATE_CRDS), pytest.param(("helm-4", LATE_CRDS), marks=pytest.mark.portability)],
+                         ids=["helm 3", "helm 4"], indirect=True)
+def test_the_first_installation_waits_for_the_crds(site):
+    site.run(ROOT / "tools" / "install", "--import=true", "--pool=" + WHOLE, "--", FLAGS[1])
+    assert site.specs() == {"default": {"addresses": [WHOLE], "autoAssign": True, "avoidBuggyIPs": False}}
+    assert [revision["status"] for revision in json.loads(site.helm("history", "--output=json"))] == ["superseded", "deployed"]
+
+
+@pytest.mark.portability
+@pytest.mark.parametrize("site", [("kubectl", LATE_CRDS), ("helm-4", LATE_CRDS)], ids=["helm 3", "helm 4"], indirect=True)
+def test_helm_waits_for_the_crds_as_documented(site):
+    site.helm("upgrade --install", OURS, "--create-namespace", *FLAGS, site.values(config(first=WHOLE)))
+    assert set(site.specs()) == {"first", "routed", "router"}

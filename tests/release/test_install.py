@@ -92,6 +92,7 @@ def test_with_a_registry(install, lab, registry, tree):
     done = install(REGISTRY=registry.host, POOL="192.0.2.240/32", HELM_FLAGS="--set speaker.logLevel=debug")
     image = image_of_all(lab, done)
     assert "default (192.0.2.240/32)\nConnection forwarding: it will be tested with the first Service" in done.stdout, done.stdout
+    assert re.search(r"\nStatus: +no problems\n", done.stdout) and not re.search("Error|statically linked", done.stdout), done.stdout
     assert re.search(r"sudo install build/image/\w+/root/steellb /usr/local/bin/kubectl-steellb", done.stdout), done.stdout
     assert re.fullmatch(f"{registry.host}/steellb:{version(tree)}-[0-9a-f]{{7}}", image)
     pods = lab.kubectl("get", "pods", "-n", NAMESPACE, "-o", "name")

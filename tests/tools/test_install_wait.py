@@ -68,3 +68,31 @@ def test_how_to_get_the_plugin(tmp_path, programs, command):
             "print(runpy.run_path('install')['plugin_command']('0.2.0'))")
     done = subprocess.run([sys.executable, "-Bc", code, tmp_path], cwd=TOOLS, capture_output=True, text=True)
     assert done.stdout == command + " /usr/local/bin/kubectl-steellb\n", done.stderr
+
+
+GOSSIP = {"text": "gossip fails from oak to elm", "summary": {"next": "open the gossip port"}}
+
+
+@pytest.mark.parametrize("reports, limits, said", [
+    ([[]], {}, "no problems"),
+    ([[GOSSIP], []], {}, "no problems"),
+    ([[GOSSIP]], {}, "1 problem; `kubectl steellb status` has the details\n  Problem: gossip fails from oak to elm\n"
+                     "  Next:    open the gossip port"),
+    ([[]], {"memory": "64Mi"}, "not checked; run `kubectl steellb status`")], ids=["healthy", "starting", "blocked", "limited"])
+def test_ends_with_the_lasting_problems_of_status(tmp_path, reports, limits, said):
+    pod = {"metadata": {"name": "oak"}, "spec": {"containers": [{"resources": {"limits": limits}}]}}
+    first, later = (json.dumps({"causes": causes}) for causes in (reports[0], reports[-1]))
+    (tmp_path / "kubectl").write_text(f"""#!/bin/sh
+case "$*" in
+*"get pods"*) echo '{json.dumps({"items": [pod]})}' ;;
+*"status --cluster"*) if [ -e "$0.asked" ]; then echo '{later}'; else echo '{first}'; : >"$0.asked"; fi ;;
+esac
+""")
+    (tmp_path / "kubectl").chmod(0o755)
+    (tmp_path / "helm").symlink_to("kubectl")
+    code = (WAIT.rpartition("\n")[0] + "\nimport itertools, types\n"
+            "install.time = types.SimpleNamespace(monotonic=itertools.count().__next__, sleep=lambda _: None)\n"
+            "print(install.Cluster('metallb-system').verdict(None))")
+    done = subprocess.run([sys.executable, "-Bc", code], cwd=TOOLS, env={**os.environ, "PATH": str(tmp_path)}, capture_output=True,
+                          text=True)
+    assert done.stdout == said + "\n", done.stderr

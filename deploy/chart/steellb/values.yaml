@@ -23,6 +23,8 @@ config:
   bgpPeers: {}
   bfdProfiles: {}
   communities: {}
+# [steellb] Leave the objects whose CRDs are new to the next upgrade. `make install` sets this for its first step.
+deferConfig: false
 
 imagePullSecrets: []
 nameOverride: ""

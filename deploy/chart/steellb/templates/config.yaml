@@ -3,7 +3,7 @@ The objects of .Values.config.
 
 Helm cannot create an object in the same step as its CRD. While the CRD is missing, the object is therefore a hook, which runs after that
 step. It has Helm's ownership labels, so the next upgrade takes it over as an ordinary object. `helm template` cannot see a cluster, and
-always renders ordinary objects.
+always renders ordinary objects. With `deferConfig`, the hooks are left out, because the caller follows up with that upgrade.
 
 A hook is not part of its revision, so a rollback to that revision would delete the object. The resource policy `keep` prevents that. When
 the entry of such an object is removed, a hook with the same name deletes it. The object is wrapped in a List, where `helm uninstall` does
@@ -117,7 +117,8 @@ only objects of the last successful revision, so after a failure, hooks also del
 {{- if and $public.spec.password (kindIs "string" $public.spec.password) }}{{ $_ := set $public.spec "password" "hidden" }}{{ end }}
 {{- $objects = append $objects $public }}
 ---
-{{- if and (hasKey $annotations $marker) (not $isHook) (not (hasKey ($entry.annotations | default dict) "helm.sh/resource-policy")) }}
+{{- if and $isHook $.Values.deferConfig }}
+{{- else if and (hasKey $annotations $marker) (not $isHook) (not (hasKey ($entry.annotations | default dict) "helm.sh/resource-policy")) }}
 {{ toYaml (dict "apiVersion" "v1" "kind" "List" "items" (list $object)) }}
 {{- else }}
 {{ toYaml $object }}

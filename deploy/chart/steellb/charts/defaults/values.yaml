@@ -12,6 +12,7 @@ exports:
       bgpPeers: {}
       bfdProfiles: {}
       communities: {}
+    deferConfig: false
     imagePullSecrets: []
     nameOverride: ""
     fullnameOverride: ""
