@@ -207,8 +207,8 @@ def deny(site, resource):
         return False
 
     def allow():
-        site.admin.delete("ValidatingAdmissionPolicyBinding", "deny")
-        site.admin.delete("ValidatingAdmissionPolicy", "deny")
+        site.admin.delete("ValidatingAdmissionPolicyBinding", "deny", api=group)
+        site.admin.delete("ValidatingAdmissionPolicy", "deny", api=group)
         until(lambda: not is_denied(), PATIENCE, "the end of the policy")
     until(is_denied, PATIENCE, "the policy")
     return allow
