@@ -276,9 +276,9 @@ WRAP(int, recvmmsg, int fd, struct mmsghdr *all, unsigned count, int flags,
     return i > 0 ? (int)i : -1;
 }
 
-struct arrivals *arrivals_new(enum ip_family family, uint16_t port)
+struct arrivals *arrivals_new(struct taps *taps, enum ip_family family, uint16_t port)
 {
-    (void)family, (void)port;
+    (void)taps, (void)family, (void)port;
     return last_read;
 }
 
@@ -286,6 +286,11 @@ struct arrivals *arrivals_free(struct arrivals *a)
 {
     (void)a;
     return NULL;
+}
+
+void arrivals_doze(struct arrivals *a, bool is_dozing)
+{
+    (void)a, (void)is_dozing;
 }
 
 int64_t arrivals_take(struct arrivals *a, uint32_t ifindex, const uint8_t *datagram, size_t len)

@@ -112,6 +112,18 @@ static size_t filter_place(const struct addr_filter *f, struct ip ip)
     return i;
 }
 
+/* Only taps that share a ring need these two. The simulated nodes have no ring. */
+void addr_filter_detach(struct addr_filter *f, int fd)
+{
+    (void)f, (void)fd;
+}
+
+bool addr_filter_accepts(const struct addr_filter *f, const uint8_t *frame, size_t len)
+{
+    (void)f, (void)frame, (void)len;
+    return true;
+}
+
 void addr_filter_add(struct addr_filter *f, struct ip ip)
 {
     if (ip.family == f->family && filter_place(f, ip) == f->count)

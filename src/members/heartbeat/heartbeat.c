@@ -157,7 +157,7 @@ int heartbeat_session_new(struct heartbeat_session **ret,
     const struct heartbeat_socket_options how = {
         .base = options->base,
         .bind = options->bind,
-        .may_doze = options->is_auto,
+        .taps = options->is_auto ? options->taps : NULL,
         .readable = session_on_readable,
         .received = session_on_packet,
         .arg = s,

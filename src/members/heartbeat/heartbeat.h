@@ -8,10 +8,12 @@
 #include "heartbeat/detector.h"
 
 struct heartbeat_session;
+struct taps; /* net/tap.h */
 
 struct heartbeat_session_options {
     struct event_base *base;
-    const char *name; /* of this node; copied */
+    struct taps *taps; /* NULL: each heartbeat wakes the process */
+    const char *name;  /* of this node; copied */
     struct heartbeat_addr bind;
     const uint8_t *secret; /* bytes of the file; none: no authentication */
     size_t secret_len;

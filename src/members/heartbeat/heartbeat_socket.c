@@ -153,6 +153,7 @@ void heartbeat_socket_doze(struct heartbeat_socket *s, struct mono until)
     if (!mono_is_set(until) && mono_is_set(s->dozes_until))
         (void)event_add(&s->events[ROUTINE], NULL); /* fails only without memory */
     s->dozes_until = until;
+    arrivals_doze(s->arrivals, mono_is_set(until));
 }
 
 static void on_readable(evutil_socket_t fd, short what, void *arg)
@@ -215,8 +216,8 @@ int heartbeat_socket_new(struct heartbeat_socket **ret,
                        strerror(-fd));
     if (!watch(s, ROUTINE, fd))
         return err_set(err, -EINVAL, "heartbeats: event loop");
-    if (options->may_doze) {
-        s->arrivals = arrivals_new(at.ip.family, at.port);
+    if (options->taps != NULL) {
+        s->arrivals = arrivals_new(options->taps, at.ip.family, at.port);
         fd = s->arrivals != NULL ? open_news(fd, at) : -errno;
         if (fd < 0)
             log_debug("each heartbeat will wake this process", F_S("cause", strerror(-fd)));

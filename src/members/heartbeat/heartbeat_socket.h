@@ -13,11 +13,12 @@
 #include "heartbeat/heartbeat_contact.h"
 
 struct heartbeat_socket;
+struct taps; /* net/tap.h */
 
 struct heartbeat_socket_options {
     struct event_base *base;
     struct heartbeat_addr bind;
-    bool may_doze;
+    struct taps *taps; /* NULL: it never dozes */
     timer_fn readable;
     /* Called by heartbeat_socket_read. `at` does not decrease. */
     void (*received)(void *arg, struct mono at, const uint8_t *bytes, size_t len);

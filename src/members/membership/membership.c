@@ -690,6 +690,7 @@ static int open_heartbeat(struct membership *m, struct err *err)
         .secret_len = o->secret_len,
         .interval_ns = o->fast.interval_ns,
         .count = o->fast.count,
+        .taps = o->taps,
         .is_auto = o->fast.is_auto,
         .is_timeout_fixed = o->outlives_speaker,
         .note = send_question,

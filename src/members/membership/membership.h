@@ -17,7 +17,8 @@ struct membership;
 
 struct membership_options {
     struct event_base *base;
-    const char *node; /* name of our node */
+    struct taps *taps; /* net/tap.h; NULL: each heartbeat wakes the process */
+    const char *node;  /* name of our node */
     struct gossip_addr bind;
     struct ip advertise; /* the address that others use; IP_NONE: `bind` */
     struct gossip_profile profile;

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "model/problem.h"
+#include "net/tap.h"
 #include "relay/relay.h"
 
 #include <stdlib.h>
@@ -567,6 +568,7 @@ NODISCARD static int open_membership(struct announcer *a, struct err *err)
         return 0;
     how = *a->options.membership;
     how.base = a->options.base;
+    how.taps = a->taps;
     how.node = a->options.node;
     how.changed = on_members;
     how.returned = on_returned;
@@ -583,6 +585,7 @@ NODISCARD static int open_l2(struct announcer *a, struct err *err)
 {
     const struct l2_options how = {
         .base = a->options.base,
+        .taps = a->taps,
         .exclude = a->options.exclude,
         .gratuitous_interval_ns = a->options.gratuitous_interval_ns,
         .asked = on_asked,
@@ -670,6 +673,7 @@ NODISCARD static int open_monitor(struct announcer *a, struct err *err)
     a->tools.base = a->options.base;
     a->tools.interfaces = l2_interfaces(a->l2);
     a->tools.prober = prober_new(a->options.base);
+    prober_share_taps(a->tools.prober, a->taps);
     if (a->options.gratuitous_rate > 0)
         prober_pace_all_arp(a->tools.prober, take_arp_turn, a->l2);
     mac_owners.tools = conflicts.tools = &a->tools;
@@ -754,6 +758,7 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
 
     a->options = *options;
     a->feed = options->feed;
+    a->taps = taps_new(options->base);
     moves_init(&a->moves, options->node);
     med_failover_init(&a->med, options->base, update_med, a);
     drain_clock_init(&a->drain, options->base, options->drain_delay_ns, on_drain_delay_over, a);
@@ -824,6 +829,7 @@ struct announcer *announcer_free(struct announcer *a)
     announcer_stop(a);
     address_rules_free(a->address_rules);
     membership_free(a->membership);
+    taps_free(a->taps);
     drain_clock_done(&a->drain);
     shutdown_done(&a->shutdown);
     moves_done(&a->moves);

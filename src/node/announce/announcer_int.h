@@ -27,6 +27,7 @@ struct replaced {
 struct announcer {
     struct announcer_options options;
     const struct announce_feed *feed;
+    struct taps *taps;
     struct l2 *l2;
     struct peering *peering;
     struct membership *membership; /* NULL: off */

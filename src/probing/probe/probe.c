@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/random.h"
 #include "base/timer.h"
+#include "net/tap.h"
 #include "probe/probe_socket.h"
 
 #include <errno.h>
@@ -45,6 +46,7 @@ struct run {
 
 struct prober {
     struct event_base *base;
+    struct taps *taps; /* may be NULL */
     struct log_limit full_logged;
     struct timer timer;
     struct listener *listeners;
@@ -161,6 +163,25 @@ static void tick(struct prober *p, struct run *r, struct mono now)
 
 /* --- the loop --- */
 
+/* A live host answers the first try. Later answers may wait for a round of heartbeats, so that a
+ * dead IP does not keep the process awake. */
+static bool awaits_ip_frame(const struct run *r)
+{
+    return r->fsm.tries == 1 && (r->fsm.step == PROBE_KNOCKING ||
+                                 (r->fsm.step == PROBE_ASKING && r->at->family == IP_V6));
+}
+
+static void await_answers(const struct prober *p)
+{
+    for (const struct listener *at = p->listeners; at != NULL; at = at->next) {
+        const struct run *r = p->runs;
+
+        while (r != NULL && (r->at != at || !awaits_ip_frame(r)))
+            r = r->next;
+        probe_socket_await(at->sock, r != NULL);
+    }
+}
+
 static void arm(struct prober *p, struct mono now)
 {
     struct mono due = {0};
@@ -168,6 +189,7 @@ static void arm(struct prober *p, struct mono now)
     for (const struct run *r = p->runs; r != NULL; r = r->next)
         due = mono_earlier(due, r->fsm.step == PROBE_DONE ? now : r->fsm.due);
     timer_at(&p->timer, due);
+    await_answers(p);
 }
 
 static void work(struct prober *p)
@@ -203,7 +225,10 @@ static void work(struct prober *p)
 
 static void on_timer(void *arg)
 {
-    work(arg);
+    struct prober *p = arg;
+
+    taps_flush(p->taps); /* an answer that waits in the ring is not late */
+    work(p);
 }
 
 static void on_heard(void *arg, const struct probe_heard *h)
@@ -262,7 +287,8 @@ static int listener_for(struct prober *p, const struct probe_path *path, struct 
             return 0;
         }
     }
-    r = probe_socket_new(&sock, p->base, path->ifindex, family, p->mark);
+    r = probe_socket_new(
+        &sock, &(struct probe_socket_options){p->base, p->taps, path->ifindex, family, p->mark});
     if (r < 0)
         return r;
     at = xcalloc(1, sizeof(*at));
@@ -359,6 +385,11 @@ struct prober *prober_new(struct event_base *base)
     p->port = (uint16_t)random_next(&p->random);
     timer_init(&p->timer, base, LOOP_PRIORITY_USUAL, on_timer, p);
     return p;
+}
+
+void prober_share_taps(struct prober *p, struct taps *taps)
+{
+    p->taps = taps;
 }
 
 void prober_set_gap(struct prober *p, int64_t ns)

@@ -14,11 +14,15 @@
 #include "probe/probe_path.h"
 
 struct prober;
+struct taps; /* net/tap.h */
 
 /* The loop must outlive the object. */
 struct prober *prober_new(struct event_base *base);
 struct prober *prober_free(struct prober *p); /* runs no callbacks; accepts NULL */
 DEFINE_CLEANUP(struct prober, prober_free);
+
+/* Call it before the first probe. `taps` must outlive the object. */
+void prober_share_taps(struct prober *p, struct taps *taps);
 
 /* From now on, ARP requests and Neighbor Solicitations leave at least that far apart, except those
  * of is_conflict_probe, which an announcement waits for. */

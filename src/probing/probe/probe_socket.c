@@ -3,26 +3,17 @@
 
 #include "base/fd.h"
 #include "base/mem.h"
-#include "base/timer.h"
-#include "net/packet.h"
+#include "net/tap.h"
 #include "net/tcp.h"
 
 #include <errno.h>
-#include <event2/event_struct.h>
 #include <linux/filter.h>
 #include <linux/if_ether.h>
 #include <netinet/in.h>
 #include <stdlib.h>
-#include <unistd.h>
-
-enum { BATCH = 16 }; /* frames per callback */
-
-enum { ARP_SOCKET, PACKET_SOCKET, SOCKETS };
 
 struct probe_socket {
-    struct event events[SOCKETS];
-    int fds[SOCKETS]; /* -1: none */
-    struct event_base *base;
+    struct tap *arp, *ip; /* `arp`: NULL for IPv6 */
     uint16_t mark;
     probe_socket_fn fn;
     void *arg;
@@ -47,7 +38,7 @@ enum { ACCEPT = 0x40000 };
 enum { ETH = ETH_HLEN, TCP_SEQUENCE = 4, TCP_ACKNOWLEDGED = 8, ICMP = 8, IP4 = 20, IP6 = 40 };
 enum { TCP_FLAGS = 13, SYN = 2, RST = 4 };
 
-static int open_arp(uint32_t ifindex)
+static int open_arp(struct tap **ret, struct tap_options how)
 {
     struct sock_filter code[] = {
         LOAD16(ETH + 6), /* operation */
@@ -55,12 +46,14 @@ static int open_arp(uint32_t ifindex)
         RETURN(ACCEPT),
         RETURN(0),
     };
-    const struct sock_fprog program = {ARRAY_SIZE(code), code};
 
-    return packet_open_classic(ifindex, ETH_P_ARP, &program);
+    how.all = NULL; /* a socket for ARP costs other frames nothing */
+    how.ethertype = ETH_P_ARP;
+    how.program = (struct sock_fprog){ARRAY_SIZE(code), code};
+    return tap_new(ret, &how);
 }
 
-static int open_ip4(uint32_t ifindex, uint16_t mark)
+static int open_ip4(struct tap **ret, struct tap_options how, uint16_t mark)
 {
     struct sock_filter code[] = {
         BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, ETH), /* X: length of the IP header */
@@ -80,13 +73,14 @@ static int open_ip4(uint32_t ifindex, uint16_t mark)
         RETURN(ACCEPT),
         RETURN(0),
     };
-    const struct sock_fprog program = {ARRAY_SIZE(code), code};
 
-    return packet_open_classic(ifindex, ETH_P_IP, &program);
+    how.ethertype = ETH_P_IP;
+    how.program = (struct sock_fprog){ARRAY_SIZE(code), code};
+    return tap_new(ret, &how);
 }
 
 /* A proxy may have added destination options to a SYN that it sends back. */
-static int open_ip6(uint32_t ifindex, uint16_t mark)
+static int open_ip6(struct tap **ret, struct tap_options how, uint16_t mark)
 {
     struct sock_filter code[] = {
         BPF_STMT(BPF_LDX | BPF_IMM, 0), /* X: length of the destination options */
@@ -112,58 +106,40 @@ static int open_ip6(uint32_t ifindex, uint16_t mark)
         RETURN(ACCEPT),
         RETURN(0),
     };
-    const struct sock_fprog program = {ARRAY_SIZE(code), code};
 
-    return packet_open_classic(ifindex, ETH_P_IPV6, &program);
+    how.ethertype = ETH_P_IPV6;
+    how.program = (struct sock_fprog){ARRAY_SIZE(code), code};
+    return tap_new(ret, &how);
 }
 
 /* --- the sockets --- */
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_frame(void *arg, const uint8_t *frame, size_t len)
 {
-    struct probe_socket *sock = arg;
-    uint8_t frame[PACKET_FRAME_MAX];
+    const struct probe_socket *sock = arg;
     struct probe_heard h;
 
-    (void)what;
-    for (int i = 0; i < BATCH; i++) {
-        int n = packet_recv(fd, frame);
-
-        if (n < 0)
-            return; /* after -ENETDOWN, probes end without an answer */
-        if (n > 0 && sock->fn != NULL && probe_read(&h, sock->mark, frame, (size_t)n) == 0)
-            sock->fn(sock->arg, &h);
-    }
+    if (sock->fn != NULL && probe_read(&h, sock->mark, frame, len) == 0)
+        sock->fn(sock->arg, &h);
 }
 
-static int add(struct probe_socket *sock, int which, int fd)
-{
-    if (fd < 0)
-        return fd;
-    if (event_assign(&sock->events[which], sock->base, fd, EV_READ | EV_PERSIST, on_readable,
-                     sock) < 0) {
-        close(fd);
-        return -EINVAL;
-    }
-    sock->fds[which] = fd;
-    (void)event_priority_set(&sock->events[which], LOOP_PRIORITY_USUAL);
-    return event_add(&sock->events[which], NULL) < 0 ? -ENOMEM : 0;
-}
-
-int probe_socket_new(struct probe_socket **ret, struct event_base *base, uint32_t ifindex,
-                     enum ip_family family, uint16_t mark)
+int probe_socket_new(struct probe_socket **ret, const struct probe_socket_options *options)
 {
     CLEANUP(probe_socket_freep) struct probe_socket *sock = xcalloc(1, sizeof(*sock));
-    int r = 0;
+    const struct tap_options how = {
+        .base = options->base,
+        .all = options->taps,
+        .ifindex = options->ifindex,
+        .priority = LOOP_PRIORITY_USUAL,
+        .received = on_frame,
+        .arg = sock,
+    };
+    int r = options->family == IP_V4 ? open_arp(&sock->arp, how) : 0;
 
-    *sock = (struct probe_socket){.base = base, .mark = mark};
-    for (int i = 0; i < SOCKETS; i++)
-        sock->fds[i] = -1;
-    if (family == IP_V4)
-        r = add(sock, ARP_SOCKET, open_arp(ifindex));
+    sock->mark = options->mark;
     if (r >= 0)
-        r = add(sock, PACKET_SOCKET,
-                family == IP_V4 ? open_ip4(ifindex, mark) : open_ip6(ifindex, mark));
+        r = options->family == IP_V4 ? open_ip4(&sock->ip, how, sock->mark)
+                                     : open_ip6(&sock->ip, how, sock->mark);
     if (r < 0)
         return r;
     *ret = TAKE(sock);
@@ -172,14 +148,17 @@ int probe_socket_new(struct probe_socket **ret, struct event_base *base, uint32_
 
 struct probe_socket *probe_socket_free(struct probe_socket *sock)
 {
-    for (int i = 0; sock != NULL && i < SOCKETS; i++) {
-        if (sock->fds[i] < 0)
-            continue;
-        event_del(&sock->events[i]);
-        close(sock->fds[i]);
-    }
+    if (sock == NULL)
+        return NULL;
+    tap_free(sock->arp);
+    tap_free(sock->ip);
     free(sock);
     return NULL;
+}
+
+void probe_socket_await(struct probe_socket *sock, bool is_awaited)
+{
+    tap_await(sock->ip, is_awaited);
 }
 
 void probe_socket_listen(struct probe_socket *sock, probe_socket_fn fn, void *arg)
@@ -190,7 +169,7 @@ void probe_socket_listen(struct probe_socket *sock, probe_socket_fn fn, void *ar
 
 int probe_socket_send(const struct probe_socket *sock, const uint8_t *frame, size_t len)
 {
-    return packet_send(sock->fds[PACKET_SOCKET], frame, len);
+    return tap_send(sock->ip, frame, len);
 }
 
 /* A listener silently drops what arrives with less than its minimum TTL. */

@@ -17,11 +17,20 @@ struct probe_socket;
 
 typedef void (*probe_socket_fn)(void *arg, const struct probe_heard *h);
 
-/* `mark`: see probe_wire.h. The function must not free the object. */
-NODISCARD int probe_socket_new(struct probe_socket **ret, struct event_base *base, uint32_t ifindex,
-                               enum ip_family family, uint16_t mark);
+struct probe_socket_options {
+    struct event_base *base;
+    struct taps *taps; /* net/tap.h; may be NULL */
+    uint32_t ifindex;
+    enum ip_family family;
+    uint16_t mark; /* see probe_wire.h */
+};
+
+NODISCARD int probe_socket_new(struct probe_socket **ret,
+                               const struct probe_socket_options *options);
 struct probe_socket *probe_socket_free(struct probe_socket *sock);
 DEFINE_CLEANUP(struct probe_socket, probe_socket_free);
+void probe_socket_await(struct probe_socket *sock, bool is_awaited); /* tap_await, for IP frames */
+/* The function must not free the object. */
 void probe_socket_listen(struct probe_socket *sock, probe_socket_fn fn, void *arg);
 /* 0 or -errno */
 NODISCARD int probe_socket_send(const struct probe_socket *sock, const uint8_t *frame, size_t len);

@@ -571,6 +571,7 @@ int l2_new(struct l2 **ret, const struct l2_options *options, struct err *err)
     int r;
 
     l2->base = options->base;
+    l2->taps = options->taps;
     l2->asked = options->asked;
     l2->interfaces_changed = options->interfaces_changed;
     l2->rival = options->rival;

@@ -20,6 +20,7 @@ struct l2;
 
 struct l2_options {
     struct event_base *base;
+    struct taps *taps;              /* net/tap.h; may be NULL */
     struct string_list exclude;     /* POSIX extended regular expressions that match anywhere in the
                                        name; empty:     none */
     int64_t gratuitous_interval_ns; /* --gratuitous-arp-interval; 0: off */

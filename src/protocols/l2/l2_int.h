@@ -64,6 +64,7 @@ struct l2_interface {
 
 struct l2 {
     struct event_base *base;
+    struct taps *taps;
     void (*asked)(void *arg, struct ip ip, const char *interface);
     void (*interfaces_changed)(void *arg);
     void (*rival)(void *arg, const void *holder, struct ip ip, const uint8_t mac[ETH_ALEN]);

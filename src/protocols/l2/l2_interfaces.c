@@ -448,6 +448,7 @@ static bool ndp_open(struct l2_interface *i, struct mono now)
 {
     struct ndp_session_options o = {
         .base = i->l2->base,
+        .taps = i->l2->taps,
         .filter = i->l2->nd_filter,
         .name = i->iface.name,
         .ifindex = i->iface.ifindex,

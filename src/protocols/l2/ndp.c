@@ -8,23 +8,18 @@
 #include "l2/ndp_groups.h"
 #include "l2/ndp_loopback.h"
 #include "l2/owner_wire.h"
-#include "net/packet.h"
+#include "net/tap.h"
 
-#include <errno.h>
-#include <event2/event_struct.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define NDP_BATCH 16 /* frames per callback */
 #define NDP_LOG_NS (1 * NS_PER_SEC)
 
 struct ndp_session {
     struct ndp_session_options options;
     char *name;
-    int fd, loopback_fd;
-    bool event_ready;
-    bool is_listening; /* from the first address on, since the filter then runs for each frame */
-    struct event event;
+    struct tap *tap;
+    int loopback_fd;
     struct ndp_responder responder;
     struct ndp_groups *groups;
     uint64_t counts[NDP_RESULTS];
@@ -36,7 +31,7 @@ static int ndp_session_send(struct ndp_session *s, const struct ndp_advert *a)
     uint8_t frame[NDP_ADVERT_LEN];
 
     ndp_write(frame, a);
-    return packet_send(s->fd, frame, sizeof(frame));
+    return tap_send(s->tap, frame, sizeof(frame));
 }
 
 static void ndp_session_answer(struct ndp_session *s, const struct ndp_advert *a,
@@ -50,7 +45,7 @@ static void ndp_session_answer(struct ndp_session *s, const struct ndp_advert *a
     ndp_write(frame, a);
     if (s->options.holds != NULL && s->options.holds(s->options.arg, &x))
         return;
-    r = packet_send(s->fd, frame, sizeof(frame));
+    r = tap_send(s->tap, frame, sizeof(frame));
     if (r < 0 && log_limit_pass(&s->limit_error, now_ns, NDP_LOG_NS))
         log_warn("failed to send NDP reply", F_S("interface", s->name),
                  F_S("ip", ip_format(a->target).s), F_S("cause", strerror(-r)));
@@ -73,8 +68,9 @@ static void ndp_session_check_rival(struct ndp_session *s, const uint8_t *frame,
         s->options.rival(s->options.arg, c.target, c.eth_from);
 }
 
-static void ndp_session_handle(struct ndp_session *s, const uint8_t *frame, size_t len)
+static void ndp_session_handle(void *arg, const uint8_t *frame, size_t len)
 {
+    struct ndp_session *s = arg;
     struct ndp_advert advert;
     enum ndp_result result = ndp_respond(&s->responder, frame, len, &advert);
 
@@ -90,30 +86,21 @@ static void ndp_session_handle(struct ndp_session *s, const uint8_t *frame, size
                   F_S("reason", ndp_result_name(result)));
 }
 
-static void ndp_session_on_readable(evutil_socket_t fd, short what, void *arg)
-{
-    struct ndp_session *s = arg;
-    uint8_t frame[PACKET_FRAME_MAX];
-
-    (void)what;
-    for (int i = 0; i < NDP_BATCH; i++) {
-        int n = packet_recv(fd, frame);
-
-        if (n == -EAGAIN)
-            return;
-        if (n > 0)
-            ndp_session_handle(s, frame, (size_t)n);
-        /* After -ENETDOWN and similar errors nothing needs to be done: reading has cleared the
-         * error, and if the interface was removed, its netlink event ends the session. */
-        if (n < 0 && log_limit_pass(&s->limit_error, mono_now().ns, NDP_LOG_NS))
-            log_debug("NDP socket", F_S("interface", s->name), F_S("cause", strerror(-n)));
-    }
-}
-
 int ndp_session_new(struct ndp_session **ret, const struct ndp_session_options *options,
                     struct err *err)
 {
     CLEANUP(ndp_session_freep) struct ndp_session *s = xcalloc(1, sizeof(*s));
+    const struct tap_options how = {
+        .base = options->base,
+        .all = options->taps,
+        .ifindex = options->ifindex,
+        .ethertype = ETH_P_IPV6,
+        .filter = options->filter,
+        .priority = LOOP_PRIORITY_URGENT,
+        .received = ndp_session_handle,
+        .arg = s,
+    };
+    int r;
 
     s->options = *options;
     s->loopback_fd = -1;
@@ -122,14 +109,9 @@ int ndp_session_new(struct ndp_session **ret, const struct ndp_session_options *
     s->responder.arg = options->arg;
     memcpy(s->responder.mac, options->mac, ETH_ALEN);
     s->groups = ndp_groups_new(options->ifindex);
-    s->fd = packet_open(options->ifindex, 0, options->filter);
-    if (s->fd < 0)
-        return err_set(err, s->fd, "NDP socket on %s: %s", s->name, strerror(-s->fd));
-    if (event_assign(&s->event, options->base, s->fd, EV_READ | EV_PERSIST, ndp_session_on_readable,
-                     s) < 0 ||
-        event_priority_set(&s->event, 0) < 0 || event_add(&s->event, NULL) < 0)
-        return err_set(err, -EINVAL, "NDP socket on %s: event loop", s->name);
-    s->event_ready = true;
+    r = tap_new(&s->tap, &how);
+    if (r < 0)
+        return err_set(err, r, "NDP socket on %s: %s", s->name, strerror(-r));
     *ret = TAKE(s);
     return 0;
 }
@@ -138,9 +120,7 @@ struct ndp_session *ndp_session_free(struct ndp_session *s)
 {
     if (s == NULL)
         return NULL;
-    if (s->event_ready)
-        event_del(&s->event);
-    packet_close(s->fd, s->options.filter);
+    tap_free(s->tap);
     fd_closep(&s->loopback_fd);
     ndp_groups_free(s->groups);
     free(s->name);
@@ -150,13 +130,14 @@ struct ndp_session *ndp_session_free(struct ndp_session *s)
 
 void ndp_session_join(struct ndp_session *s, struct ip ip)
 {
-    int r = s->is_listening ? 0 : packet_listen(s->fd, s->options.ifindex, ETH_P_IPV6);
+    int r = tap_listen(s->tap); /* not earlier, since the filter then runs for each frame */
 
-    s->is_listening = r >= 0;
     if (r < 0 && log_limit_pass(&s->limit_error, mono_now().ns, NDP_LOG_NS))
         log_error("cannot receive NDP requests", F_S("interface", s->name),
                   F_S("cause", strerror(-r)));
     r = ndp_groups_join(s->groups, ip);
+    if (r < 0)
+        tap_keep_apart(s->tap);
     if (r < 0 && log_limit_pass(&s->limit_join, mono_now().ns, NDP_LOG_NS))
         log_error("failed to watch NDP multicast group for IP, switches may keep its requests away",
                   F_S("interface", s->name), F_S("ip", ip_format(ip).s),

@@ -17,6 +17,7 @@ struct ndp_session;
 
 struct ndp_session_options {
     struct event_base *base;
+    struct taps *taps;          /* net/tap.h; may be NULL */
     struct addr_filter *filter; /* of kind FILTER_ND; must outlive the session */
     const char *name;           /* name of the interface, for the log; copied */
     uint32_t ifindex;

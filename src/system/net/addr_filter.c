@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/search.h"
+#include "base/wire.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -577,4 +578,36 @@ void addr_filter_del(struct addr_filter *f, struct ip ip)
     f->count--;
     memmove(&f->ips[at], &f->ips[at + 1], (f->count - at) * sizeof(*f->ips));
     addr_filter_renew(f, map_change_one(f, BPF_MAP_DELETE_ELEM, ip));
+}
+
+/* --- filtering in this process --- */
+
+static uint32_t number_at(struct rd frame, uint32_t at, uint8_t size)
+{
+    rd_skip(&frame, at);
+    return size == 1 ? rd_u8(&frame) : size == 2 ? rd_u16(&frame) : rd_u32(&frame);
+}
+
+bool addr_filter_accepts(const struct addr_filter *f, const uint8_t *frame, size_t len)
+{
+    const struct shape s = shape_of(f->kind);
+    struct rd r = rd_from(frame, len);
+    struct ip target = {.family = IP_V6};
+    size_t at;
+
+    for (const struct field *e = s.fields; e < s.fields + s.field_count; e++) {
+        const uint32_t value = number_at(r, e->at, e->size);
+
+        if (value != e->value && (e->other == 0 || value != e->other))
+            return false;
+    }
+    rd_skip(&r, s.target);
+    if (f->kind == FILTER_ARP) {
+        target = ip_v4(rd_u32(&r));
+    } else {
+        target.hi = rd_u64(&r);
+        target.lo = rd_u64(&r);
+    }
+    at = ips_lower_bound(f, target);
+    return !r.bad && at < f->count && ip_eq(f->ips[at], target);
 }

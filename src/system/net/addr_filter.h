@@ -77,6 +77,9 @@ void addr_filter_detach(struct addr_filter *f, int fd); /* to be called before f
 void addr_filter_add(struct addr_filter *f, struct ip ip);
 void addr_filter_del(struct addr_filter *f, struct ip ip);
 
+/* Checks the fields and the target of a frame that has not passed through the filter. */
+bool addr_filter_accepts(const struct addr_filter *f, const uint8_t *frame, size_t len);
+
 enum addr_filter_mode {
     ADDR_FILTER_CLASSIC, /* exact */
     ADDR_FILTER_MAP,     /* exact */

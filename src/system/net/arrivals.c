@@ -1,111 +1,92 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "net/arrivals.h"
 
-#include "base/fd.h"
 #include "base/mem.h"
-#include "net/packet.h"
+#include "base/wire.h"
+#include "net/tap.h"
 
 #include <netinet/in.h> /* before the kernel's headers */
 
 #include <linux/if_ether.h>
-#include <linux/if_packet.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #define REBIND_NS (60 * NS_PER_SEC) /* changing the interface blocks for some milliseconds */
 
-enum { FRAME_SIZE = 256, RING_MIN = 64 * FRAME_SIZE, COMPARED = 64, UDP_HEADER = 8 };
+enum { RECORDS = 64, COMPARED = 64, UDP_HEADER = 8 };
+
+struct record {
+    int64_t ns;
+    size_t len;
+    uint8_t bytes[COMPARED];
+};
 
 struct arrivals {
-    int fd;
+    struct taps *taps;
     uint16_t ethertype;
-    uint32_t payload_at; /* in a packet without IP options or extension headers */
-    uint8_t *ring;
-    size_t size, next; /* in bytes */
+    uint32_t protocol_at, payload_at; /* in a packet without IP options or extension headers */
+    struct record records[RECORDS];
+    size_t oldest, count;
     uint32_t ifindex;
     struct mono kept_until;
 };
 
-static bool attach_filter(const struct arrivals *a, uint16_t port)
+static bool record(void *arg, const struct packet_ring_frame *f)
 {
-    struct sock_filter code[] = {
-        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_PROTOCOL)),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, a->ethertype, 0, 5),
-        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, a->ethertype == ETH_P_IP ? 9 : 6),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_UDP, 0, 3),
-        BPF_STMT(BPF_LD | BPF_H | BPF_ABS, a->payload_at - UDP_HEADER + 2),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, port, 0, 1),
-        BPF_STMT(BPF_RET | BPF_K, a->payload_at + COMPARED),
-        BPF_STMT(BPF_RET | BPF_K, 0),
-    };
-    const struct sock_fprog program = {ARRAY_SIZE(code), code};
+    struct arrivals *a = arg;
+    struct rd r = rd_from(f->bytes, f->len);
+    struct record *new;
 
-    return setsockopt(a->fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program)) == 0;
-}
-
-static bool map_ring(struct arrivals *a)
-{
-    const long page = sysconf(_SC_PAGESIZE);
-    const unsigned size = page > RING_MIN ? (unsigned)page : RING_MIN;
-    const struct tpacket_req layout = {size, 1, FRAME_SIZE, size / FRAME_SIZE};
-    const int version = TPACKET_V2;
-    void *ring;
-
-    if (setsockopt(a->fd, SOL_PACKET, PACKET_VERSION, &version, sizeof(version)) < 0 ||
-        setsockopt(a->fd, SOL_PACKET, PACKET_RX_RING, &layout, sizeof(layout)) < 0)
+    rd_skip(&r, f->ip_at + a->protocol_at);
+    if (f->ethertype != a->ethertype || rd_u8(&r) != IPPROTO_UDP)
         return false;
-    ring = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, a->fd, 0);
-    if (ring == MAP_FAILED)
-        return false;
-    a->ring = ring;
-    a->size = size;
+    rd_skip(&r, a->payload_at - a->protocol_at - 1);
+    if (r.bad || a->count == RECORDS)
+        return true;
+    new = &a->records[(a->oldest + a->count++) % RECORDS];
+    new->ns = f->wall_ns;
+    new->len = r.left < COMPARED ? r.left : COMPARED;
+    rd_copy(&r, new->bytes, new->len);
     return true;
 }
 
-struct arrivals *arrivals_new(enum ip_family family, uint16_t port)
+struct arrivals *arrivals_new(struct taps *taps, enum ip_family family, uint16_t port)
 {
-    struct arrivals *a = xcalloc(1, sizeof(*a));
+    CLEANUP(xfreep) struct arrivals *a = xcalloc(1, sizeof(*a));
+    struct taps_recorder recorder = {.take = record, .arg = a};
 
+    a->taps = taps;
     a->ethertype = family == IP_V4 ? ETH_P_IP : ETH_P_IPV6;
+    a->protocol_at = family == IP_V4 ? 9 : 6;
     a->payload_at = (family == IP_V4 ? 20 : 40) + UDP_HEADER;
-    a->fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    return a->fd >= 0 && attach_filter(a, port) && map_ring(a) ? a : arrivals_free(a);
+    recorder.udp = (struct packet_ring_port){a->ethertype, port};
+    return taps_start_recording(taps, &recorder) ? TAKE(a) : NULL;
 }
 
 struct arrivals *arrivals_free(struct arrivals *a)
 {
-    if (a == NULL)
-        return NULL;
-    if (a->ring != NULL)
-        (void)munmap(a->ring, a->size); /* it is mapped */
-    fd_closep(&a->fd);
+    if (a != NULL)
+        taps_stop_recording(a->taps);
     free(a);
     return NULL;
 }
 
-/* Releases the frames up to that of the datagram. The others belong to datagrams that were dropped,
+/* Drops the records up to that of the datagram. The others belong to datagrams that were dropped,
  * or that went to another socket. */
 static int64_t find(struct arrivals *a, const uint8_t *datagram, size_t len)
 {
     const size_t compared = len < COMPARED ? len : COMPARED;
-    int64_t ns = 0;
 
-    for (size_t i = 0; ns == 0 && i < a->size / FRAME_SIZE; i++) {
-        uint8_t *frame = a->ring + a->next;
-        struct tpacket2_hdr *h = (void *)frame;
+    taps_collect(a->taps);
+    while (a->count > 0) {
+        const struct record *r = &a->records[a->oldest];
 
-        if ((__atomic_load_n(&h->tp_status, __ATOMIC_ACQUIRE) & TP_STATUS_USER) == 0)
-            break;
-        if (h->tp_snaplen >= a->payload_at + compared && h->tp_net + h->tp_snaplen <= FRAME_SIZE &&
-            memcmp(frame + h->tp_net + a->payload_at, datagram, compared) == 0)
-            ns = h->tp_sec * NS_PER_SEC + h->tp_nsec;
-        __atomic_store_n(&h->tp_status, TP_STATUS_KERNEL, __ATOMIC_RELEASE);
-        a->next = (a->next + FRAME_SIZE) % a->size;
+        a->oldest = (a->oldest + 1) % RECORDS;
+        a->count--;
+        if (r->len >= compared && memcmp(r->bytes, datagram, compared) == 0)
+            return r->ns;
     }
-    return ns;
+    return 0;
 }
 
 int64_t arrivals_take(struct arrivals *a, uint32_t ifindex, const uint8_t *datagram, size_t len)
@@ -118,7 +99,12 @@ int64_t arrivals_take(struct arrivals *a, uint32_t ifindex, const uint8_t *datag
     }
     if (ifindex != 0 && !mono_before(now, a->kept_until)) {
         a->kept_until = mono_add(now, REBIND_NS);
-        a->ifindex = packet_listen(a->fd, ifindex, a->ethertype) == 0 ? ifindex : a->ifindex;
+        a->ifindex = taps_record_on(a->taps, ifindex) == 0 ? ifindex : 0;
     }
     return 0;
+}
+
+void arrivals_doze(struct arrivals *a, bool is_dozing)
+{
+    taps_doze(a->taps, is_dozing);
 }

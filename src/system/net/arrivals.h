@@ -13,9 +13,10 @@
 #include "base/mono.h"
 
 struct arrivals;
+struct taps; /* net/tap.h */
 
 /* Blocks for some milliseconds. Returns NULL with errno set. */
-struct arrivals *arrivals_new(enum ip_family family, uint16_t port);
+struct arrivals *arrivals_new(struct taps *taps, enum ip_family family, uint16_t port);
 struct arrivals *arrivals_free(struct arrivals *a);
 
 /*
@@ -24,3 +25,6 @@ struct arrivals *arrivals_free(struct arrivals *a);
  * datagram, until nothing has arrived there for a minute.
  */
 int64_t arrivals_take(struct arrivals *a, uint32_t ifindex, const uint8_t *datagram, size_t len);
+
+/* Call it after each round, because taps share the ring. `is_dozing`: another round will follow. */
+void arrivals_doze(struct arrivals *a, bool is_dozing);

@@ -101,7 +101,7 @@ int packet_open(uint32_t ifindex, uint16_t ethertype, struct addr_filter *filter
 
     if (fd < 0)
         return fd;
-    r = addr_filter_attach(filter, fd);
+    r = filter != NULL ? addr_filter_attach(filter, fd) : 0;
     if (r >= 0)
         r = packet_listen(fd, ifindex, ethertype);
     if (r < 0) {
@@ -115,7 +115,8 @@ void packet_close(int fd, struct addr_filter *filter)
 {
     if (fd < 0)
         return;
-    addr_filter_detach(filter, fd);
+    if (filter != NULL)
+        addr_filter_detach(filter, fd);
     close(fd);
 }
 

@@ -19,6 +19,7 @@ enum { PACKET_FRAME_MAX = 2048 }; /* longer frames are ignored; ARP and ND are m
  * Returns a non-blocking descriptor, to be closed with packet_close, or -errno. The filter is
  * attached before the socket is bound, so that no unfiltered frame is queued. With `ethertype` 0,
  * the socket only sends until packet_listen, and costs the traffic of the interface nothing.
+ * A socket that only sends needs no filter.
  */
 NODISCARD int packet_open(uint32_t ifindex, uint16_t ethertype, struct addr_filter *filter);
 NODISCARD int packet_listen(int fd, uint32_t ifindex, uint16_t ethertype); /* 0 or -errno */

@@ -41,6 +41,12 @@ int packet_open(uint32_t ifindex, uint16_t ethertype, struct addr_filter *filter
     return fds[0];
 }
 
+int packet_open_classic(uint32_t ifindex, uint16_t ethertype, const struct sock_fprog *program)
+{
+    (void)ifindex, (void)ethertype, (void)program;
+    return -EPERM;
+}
+
 int packet_listen(int fd, uint32_t ifindex, uint16_t ethertype)
 {
     (void)fd;

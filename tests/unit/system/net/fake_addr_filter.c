@@ -14,6 +14,17 @@ struct addr_filter *addr_filter_free(struct addr_filter *f)
     return NULL;
 }
 
+void addr_filter_detach(struct addr_filter *f, int fd)
+{
+    (void)f, (void)fd;
+}
+
+bool addr_filter_accepts(const struct addr_filter *f, const uint8_t *frame, size_t len)
+{
+    (void)f, (void)frame, (void)len;
+    return true;
+}
+
 void addr_filter_add(struct addr_filter *f, struct ip ip)
 {
     (void)f;

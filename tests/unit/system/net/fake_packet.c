@@ -42,8 +42,9 @@ int packet_listen(int fd, uint32_t ifindex, uint16_t ethertype)
 
 void packet_close(int fd, struct addr_filter *filter)
 {
-    (void)fd;
     (void)filter;
+    if (fd >= 0)
+        close(fd);
 }
 
 int packet_open_classic(uint32_t ifindex, uint16_t ethertype, const struct sock_fprog *program)
