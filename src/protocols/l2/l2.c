@@ -581,6 +581,7 @@ int l2_new(struct l2 **ret, const struct l2_options *options, struct err *err)
         guard_new(l2, &options->guard,
                   (struct guard_engine){arm, queue_round, follow_up, l2_interface_on_answered});
     l2->on_answer = guard_on_answer;
+    l2->is_checked = guard_has_check;
     l2->arp_rate = options->gratuitous_rate;
     l2->arp_gap_ns = options->gratuitous_rate > 0 ? NS_PER_SEC / options->gratuitous_rate : 0;
     l2->burst = burst_new(options->gratuitous_interval_ns, now);

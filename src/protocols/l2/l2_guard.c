@@ -13,7 +13,6 @@
 #define POLL_GAP_NS (200 * NS_PER_MS) /* between any two of those checks */
 #define BATCH_NS (2 * NS_PER_MS)      /* lets the other nodes empty their sockets */
 #define SWEEP_NS (50 * NS_PER_US)     /* for each check, between two looks at all of them */
-#define SILENT_NS (5 * NS_PER_SEC)    /* the longest wait for a link that receives nothing */
 
 enum { BATCH = 64, REPLIES_MAX = 4 };
 
@@ -75,6 +74,18 @@ static struct check *check_find(const struct guard *g, struct ip ip)
     return map_find(&g->checks, &key, sizeof(key));
 }
 
+bool guard_has_check(const struct guard *g, struct ip ip)
+{
+    return check_find(g, ip) != NULL;
+}
+
+static const struct rule *rule_of(const struct guard *g, const struct check *c)
+{
+    const struct address *address = address_find(g->l2, c->ip);
+
+    return address != NULL ? address->rule : c->rule;
+}
+
 static struct check *check_get(struct guard *g, struct ip ip)
 {
     struct check *c = check_find(g, ip);
@@ -130,6 +141,9 @@ static void check_start(struct guard *g, struct check *c, enum owner_patience pa
 {
     if (mono_is_set(c->fsm.due))
         return;
+    /* The others have probably taken this IP over, and a round would take it from them. */
+    if (g->standing == STANDING_ISOLATED && c->rule == NULL && !mono_is_set(c->link_test))
+        c->link_test = now;
     owner_fsm_check(&c->fsm, patience, now);
     enqueue(g, c, now);
     wake(g, now);
@@ -504,14 +518,17 @@ static void check_others_of(struct guard *g, const uint8_t owner[MAC_LEN], struc
     }
 }
 
-/* A check proves nothing if not even the gateway answers. It is repeated when the link recovers. */
+/* A check proves nothing if the link receives nothing, and then no client can reach this node
+ * either. It is repeated when the first frame arrives. */
 static bool repeats_check(struct guard *g, struct check *c, struct mono now)
 {
     bool was_silent = c->was_silent;
 
-    c->was_silent = mono_is_set(c->link_test) && mono_sub(now, c->link_test) < SILENT_NS &&
-                    owner_link_is_silent(g->l2, c->ip, c->rule, c->link_test);
-    if (!c->was_silent)
+    c->was_silent = mono_is_set(c->link_test) &&
+                    owner_link_is_silent(g->l2, c->ip, rule_of(g, c), c->link_test);
+    if (c->was_silent)
+        owner_listen(g->l2, c->ip, rule_of(g, c));
+    else
         c->link_test = (struct mono){0};
     if (!c->was_silent && !was_silent)
         return false;
@@ -534,7 +551,7 @@ static void settle(struct guard *g, struct check *c, struct mono now)
         check_others_of(g, c->owner, now);
     if (address != NULL && before.is_taken)
         burst_address(g->l2->burst, c->ip, now);
-    if (is_needless && c->rule != NULL)
+    if (is_needless && (c->rule != NULL || c->was_silent))
         c->holds_round = false; /* the peers are back, and may own the IP */
     if (address != NULL)
         release(g, c, address, now);
@@ -547,17 +564,15 @@ static void settle(struct guard *g, struct check *c, struct mono now)
 /* Returns false if the question has to wait. */
 static bool ask(struct guard *g, struct check *c, struct mono now)
 {
-    const struct address *address = address_find(g->l2, c->ip);
     struct owner_tag tag = tag_of(g, c->ip);
 
     if (tag.rank == RANK_CONNECTED_HAS)
         tag.rank = RANK_ISOLATED_WANTS; /* it only watches, so every node should answer */
     /* While the link is silent, one request to the gateway replaces the questions for all IPs. */
-    if (!c->was_silent &&
-        !owner_ask(g->l2, c->ip, address != NULL ? address->rule : c->rule, tag, now))
+    if (!c->was_silent && !owner_ask(g->l2, c->ip, rule_of(g, c), tag, now))
         return false;
     if (mono_is_set(c->link_test))
-        owner_test_link(g->l2, c->ip, c->rule, c->link_test, now);
+        owner_test_link(g->l2, c->ip, rule_of(g, c), c->link_test, now);
     owner_fsm_on_asked(&c->fsm, now);
     enqueue(g, c, now);
     return true;

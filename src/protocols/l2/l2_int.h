@@ -56,10 +56,11 @@ struct l2_interface {
     struct map hears;   /* ifindex -> struct l2_interface: others of this node on the same link */
     struct mono arp_at; /* the earliest time for the next paced ARP frame */
     struct arp_meter *meter;               /* NULL: ARP frames are not limited */
-    struct owner_socket *owner_sockets[2]; /* IPv4, IPv6; opened on demand */
-    struct mono heard;                     /* the last frame on one of those */
+    struct owner_socket *owner_sockets[2]; /* for answers: IPv4, IPv6; opened on demand */
+    struct owner_socket *listeners[2];     /* for requests; opened when the link is silent */
+    struct mono heard[2];                  /* the last frame on one of those, by family */
     struct mono tested;                    /* the last search for a gateway by owner_test_link */
-    bool has_gateway;                      /* which found one, and sent it a request */
+    enum ip_family gateway_family;         /* of the one that it has asked; IP_NONE: none */
 };
 
 struct l2 {
@@ -80,6 +81,7 @@ struct l2 {
     struct burst *burst;
     struct guard *guard;
     void (*on_answer)(struct guard *g, const struct owner_answer *a); /* called by owner sockets */
+    bool (*is_checked)(const struct guard *g, struct ip ip);          /* likewise */
     struct routes *routes;                                            /* opened on demand */
     int64_t arp_rate;                                                 /* --gratuitous-arp-rate */
     int64_t arp_gap_ns;              /* between paced ARP frames; 0: no limit */
@@ -175,6 +177,7 @@ void guard_on_withdraw(struct guard *g, struct ip ip);
 /* An interface reaches hosts that it did not reach before, so earlier checks prove nothing. */
 void guard_on_new_path(struct guard *g, struct mono now);
 void guard_on_answer(struct guard *g, const struct owner_answer *a);
+bool guard_has_check(const struct guard *g, struct ip ip);
 /* If these return true, the guard sends the frames later or drops them. */
 bool guard_holds_round(struct guard *g, struct ip ip, struct mono now);
 bool guard_holds_reply(struct guard *g, uint32_t ifindex, const struct l2_exchange *x);
@@ -193,6 +196,8 @@ bool owner_ask(struct l2 *l2, struct ip ip, const struct rule *rule, struct owne
 /* Asks the gateway on each link of the IP that has received nothing since that time. */
 void owner_test_link(struct l2 *l2, struct ip ip, const struct rule *rule, struct mono since,
                      struct mono now);
+/* From now on, the requests of other hosts also show that the links of the IP receive frames. */
+void owner_listen(struct l2 *l2, struct ip ip, const struct rule *rule);
 /* Whether a gateway was asked, and no link of the IP has received anything since that time. */
 bool owner_link_is_silent(const struct l2 *l2, struct ip ip, const struct rule *rule,
                           struct mono since);

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "l2/arp_wire.h"
 #include "l2/l2_int.h"
+#include "l2/ndp_groups.h"
 #include "net/packet.h"
 #include "net/routes.h"
 
@@ -13,18 +14,29 @@
 #include <string.h>
 
 #define TEST_GAP_NS (30 * NS_PER_MS) /* between two requests to a gateway */
+#define HURRY_NS (5 * NS_PER_SEC)    /* after that much silence, the next gap applies */
+#define SLOW_TEST_GAP_NS (1 * NS_PER_SEC)
 
 enum { READ_BATCH = 64 }; /* frames per callback */
 
 struct owner_socket {
     struct l2 *l2;
     struct l2_interface *interface;
+    enum ip_family family;
+    bool is_listener;          /* it gets requests instead of answers */
+    struct ndp_groups *groups; /* of a listener for IPv6; otherwise NULL */
     int fd;
     struct event event;
 };
 
-static int open_fd(uint32_t ifindex, enum ip_family family)
+static int open_fd(uint32_t ifindex, enum ip_family family, bool is_listener)
 {
+    struct sock_filter requests[] = {
+        BPF_STMT(BPF_LD | BPF_H | BPF_ABS, ETH_HLEN + 6), /* operation */
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ARP_REQUEST, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, PACKET_FRAME_MAX),
+        BPF_STMT(BPF_RET | BPF_K, 0),
+    };
     struct sock_filter replies[] = {
         BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 0), /* the reply of a gateway is unicast */
         BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, 1, 0, 2),
@@ -33,16 +45,17 @@ static int open_fd(uint32_t ifindex, enum ip_family family)
         BPF_STMT(BPF_RET | BPF_K, PACKET_FRAME_MAX),
         BPF_STMT(BPF_RET | BPF_K, 0),
     };
-    struct sock_filter adverts[] = {
+    struct sock_filter nd[] = {
         BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ETH_HLEN + 6), /* next header */
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_ICMPV6, 0, 3),
         BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ETH_HLEN + 40), /* type */
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, 136, 0, 1),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, is_listener ? 135 : 136, 0, 1),
         BPF_STMT(BPF_RET | BPF_K, PACKET_FRAME_MAX),
         BPF_STMT(BPF_RET | BPF_K, 0),
     };
-    const struct sock_fprog arp = {ARRAY_SIZE(replies), replies};
-    const struct sock_fprog ndp = {ARRAY_SIZE(adverts), adverts};
+    const struct sock_fprog arp = is_listener ? (struct sock_fprog){ARRAY_SIZE(requests), requests}
+                                              : (struct sock_fprog){ARRAY_SIZE(replies), replies};
+    const struct sock_fprog ndp = {ARRAY_SIZE(nd), nd};
 
     return family == IP_V4 ? packet_open_classic(ifindex, ETH_P_ARP, &arp)
                            : packet_open_classic(ifindex, ETH_P_IPV6, &ndp);
@@ -59,6 +72,19 @@ static bool is_own(const struct l2 *l2, const uint8_t mac[ETH_ALEN])
     return false;
 }
 
+/* The guests on a bridge also send requests while its uplink receives nothing. */
+static bool shows_link(const struct owner_socket *s, const uint8_t *frame, size_t len)
+{
+    struct arp_packet arp;
+    struct ndp_solicit ndp;
+
+    if (!s->is_listener || !s->interface->iface.bridge)
+        return true;
+    if (s->family == IP_V4)
+        return arp_read(&arp, frame, len) == 0 && s->l2->is_checked(s->l2->guard, arp.target_ip);
+    return ndp_read(&ndp, frame, len) == 0 && s->l2->is_checked(s->l2->guard, ndp.target);
+}
+
 static void on_readable(evutil_socket_t fd, short what, void *arg)
 {
     const struct owner_socket *s = arg;
@@ -71,18 +97,20 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
 
         if (n == -EAGAIN)
             return;
-        if (n > 0)
-            s->interface->heard = mono_now();
-        if (n <= 0 || !owner_read_answer(&answer, frame, (size_t)n) || is_own(s->l2, answer.mac))
+        if (n > 0 && shows_link(s, frame, (size_t)n))
+            s->interface->heard[s->family == IP_V6] = mono_now();
+        if (n <= 0 || s->is_listener || !owner_read_answer(&answer, frame, (size_t)n) ||
+            is_own(s->l2, answer.mac))
             continue;
         answer.ifindex = s->interface->iface.ifindex;
         s->l2->on_answer(s->l2->guard, &answer);
     }
 }
 
-static struct owner_socket *owner_socket_new(struct l2_interface *i, enum ip_family family)
+static struct owner_socket *owner_socket_new(struct l2_interface *i, enum ip_family family,
+                                             bool is_listener)
 {
-    CLEANUP(fd_closep) int fd = open_fd(i->iface.ifindex, family);
+    CLEANUP(fd_closep) int fd = open_fd(i->iface.ifindex, family, is_listener);
     CLEANUP(xfreep) struct owner_socket *s = xcalloc(1, sizeof(*s));
 
     if (fd < 0 ||
@@ -91,21 +119,29 @@ static struct owner_socket *owner_socket_new(struct l2_interface *i, enum ip_fam
         return NULL;
     s->l2 = i->l2;
     s->interface = i;
+    s->family = family;
+    s->is_listener = is_listener;
+    s->groups = is_listener && family == IP_V6 ? ndp_groups_new(i->iface.ifindex) : NULL;
     s->fd = fd_hand_over(&fd);
     return TAKE(s);
+}
+
+static struct owner_socket *owner_socket_free(struct owner_socket *s)
+{
+    if (s == NULL)
+        return NULL;
+    event_del(&s->event);
+    fd_closep(&s->fd);
+    ndp_groups_free(s->groups);
+    free(s);
+    return NULL;
 }
 
 void owner_sockets_close(struct l2_interface *i)
 {
     for (size_t k = 0; k < ARRAY_SIZE(i->owner_sockets); k++) {
-        struct owner_socket *s = i->owner_sockets[k];
-
-        if (s == NULL)
-            continue;
-        event_del(&s->event);
-        fd_closep(&s->fd);
-        free(s);
-        i->owner_sockets[k] = NULL;
+        i->owner_sockets[k] = owner_socket_free(i->owner_sockets[k]);
+        i->listeners[k] = owner_socket_free(i->listeners[k]);
     }
 }
 
@@ -115,7 +151,7 @@ bool owner_socket_send(struct l2_interface *i, enum ip_family family, const uint
     struct owner_socket **s = &i->owner_sockets[family == IP_V6];
 
     if (*s == NULL)
-        *s = owner_socket_new(i, family);
+        *s = owner_socket_new(i, family, false);
     arp_meter_count(i, family, 1);
     return *s != NULL && packet_send((*s)->fd, frame, len) >= 0;
 }
@@ -233,22 +269,52 @@ static bool ask_gateway(struct l2_interface *i, enum ip_family family, struct mo
     return true;
 }
 
+/* IPv6 frames arrive through a tap, also if a filter of the node drops all frames, including ARP.
+ */
+static bool has_heard(const struct l2_interface *i, struct ip ip, struct mono since)
+{
+    return !mono_before(i->heard[0], since) ||
+           (!mono_before(i->heard[1], since) && (ip.family == IP_V6 || i->gateway_family != IP_V4));
+}
+
 void owner_test_link(struct l2 *l2, struct ip ip, const struct rule *rule, struct mono since,
                      struct mono now)
+{
+    const struct target t = {.ip = ip, .rule = rule};
+    const int64_t gap_ns = mono_sub(now, since) < HURRY_NS ? TEST_GAP_NS : SLOW_TEST_GAP_NS;
+    enum fit best = best_fit(l2, &t);
+
+    MAP_EACH (&l2->interfaces, e) {
+        struct l2_interface *i = e->value;
+
+        if (fit_of(i, &t) != best || has_heard(i, ip, since) ||
+            mono_sub(now, i->tested) < gap_ns + 2 * l2->arp_gap_ns)
+            continue;
+        i->tested = now;
+        /* A bridge without an uplink disturbs no other node, and its guests are waiting. */
+        i->gateway_family = !i->iface.carrier            ? IP_NONE
+                            : ask_gateway(i, IP_V4, now) ? IP_V4
+                            : ask_gateway(i, IP_V6, now) ? IP_V6
+                                                         : IP_NONE;
+    }
+}
+
+void owner_listen(struct l2 *l2, struct ip ip, const struct rule *rule)
 {
     const struct target t = {.ip = ip, .rule = rule};
     enum fit best = best_fit(l2, &t);
 
     MAP_EACH (&l2->interfaces, e) {
         struct l2_interface *i = e->value;
+        struct owner_socket **s = &i->listeners[ip.family == IP_V6];
 
-        if (fit_of(i, &t) != best || !mono_before(i->heard, since) ||
-            mono_sub(now, i->tested) < TEST_GAP_NS + 2 * l2->arp_gap_ns)
+        if (fit_of(i, &t) != best)
             continue;
-        i->tested = now;
-        /* A bridge without an uplink disturbs no other node, and its guests are waiting. */
-        i->has_gateway =
-            i->iface.carrier && (ask_gateway(i, IP_V4, now) || ask_gateway(i, IP_V6, now));
+        if (*s == NULL)
+            *s = owner_socket_new(i, ip.family, true);
+        /* The groups are left when the socket is closed. The next call repeats a failed join. */
+        if (*s != NULL && (*s)->groups != NULL && ndp_groups_join((*s)->groups, ip) < 0)
+            ndp_groups_leave((*s)->groups, ip);
     }
 }
 
@@ -264,9 +330,9 @@ bool owner_link_is_silent(const struct l2 *l2, struct ip ip, const struct rule *
 
         if (fit_of(i, &t) != best)
             continue;
-        if (!mono_before(i->heard, since))
+        if (has_heard(i, ip, since))
             return false;
-        has_gateway = has_gateway || i->has_gateway;
+        has_gateway = has_gateway || i->gateway_family != IP_NONE;
     }
     return has_gateway;
 }

@@ -278,6 +278,7 @@ static void entry_renew(struct interfaces *l, struct interface_entry *e)
     i->ethernet = m->ethernet;
     i->vrf = m->kind == INTERFACE_VRF;
     i->bond = m->kind == INTERFACE_BOND;
+    i->bridge = m->kind == INTERFACE_BRIDGE;
     i->up = m->up;
     i->in_vrf = m->in_vrf;
     i->carrier = e->state.works;

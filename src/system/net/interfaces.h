@@ -24,6 +24,7 @@ struct interface {
     bool ethernet;         /* Ethernet framing and a 6-byte MAC address */
     bool vrf;              /* is a VRF device */
     bool bond;             /* is a bonding device */
+    bool bridge;           /* is a Linux bridge */
     bool up;               /* administratively */
     bool in_vrf;           /* `master` is a VRF */
     bool carrier;          /* and a working uplink, if it depends on one: net/uplinks.h */

@@ -17,6 +17,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -225,7 +226,10 @@ static void takes_nothing_while_the_link_receives_nothing(void **state)
 {
     begin(state, STANDING_NO_MAJORITY, 0);
     fake_gateway_put(vip(GATEWAY));
-    pass(4000);
+    pass(6000);
+    b.questions = b.late_replies = 0;
+    pass(20000);
+    assert_in_range(b.questions + b.late_replies, 15, 20); /* requests to the gateway */
     b.answers_on = LAN;
     pass(3000);
     assert_int_equal(fake_responders.rounds, 0);
@@ -252,12 +256,58 @@ static void a_gateway_that_answers_delays_no_failover(void **state)
     assert_int_equal(fake_responders.rounds, 1);
 }
 
+static void client_asks(struct ip ip)
+{
+    const struct owner_question q = {.mac = {2, 0, 0, 0, 0, 0xcc}, .source = vip(999), .ip = ip};
+    struct arp_packet p = {.op = ARP_REQUEST, .sender_ip = q.source, .target_ip = ip};
+    struct fake_frame f = {.ifindex = LAN, .len = ARP_FRAME_LEN};
+
+    memset(p.eth_to, 0xff, MAC_LEN);
+    if (ip.family == IP_V4)
+        arp_write(f.bytes, &p);
+    else
+        f.len = owner_write_question(f.bytes, &q);
+    fake_packet_put(&f);
+}
+
 static void a_dead_gateway_prevents_no_failover(void **state)
 {
     begin(state, STANDING_NO_MAJORITY, 0);
     fake_gateway_put(vip(GATEWAY));
-    pass(5300);
+    pass(8000);
+    assert_int_equal(fake_responders.rounds, 0);
+    client_asks(vip(GATEWAY));
+    pass(250);
     assert_int_equal(fake_responders.rounds, 1);
+}
+
+static void on_a_bridge_only_a_request_for_the_ip_shows_the_link(void **state)
+{
+    begin(state, STANDING_ISOLATED, 0);
+    fake_gateway_put(vip(GATEWAY));
+    fake_interface("eth0")->bridge = true;
+    fake_interfaces_changed();
+    pass(1000);
+    client_asks(vip(GATEWAY));
+    pass(1000);
+    assert_int_equal(fake_responders.rounds, 0);
+    client_asks(vip(0));
+    pass(250);
+    assert_int_equal(fake_responders.rounds, 1);
+}
+
+static void an_owner_that_receives_nothing_sends_no_more_rounds(void **state)
+{
+    unsigned rounds;
+
+    begin(state, STANDING_MAJORITY, 0);
+    fake_gateway_put(vip(GATEWAY));
+    pass(6000);
+    rounds = fake_responders.rounds;
+    b.standing = STANDING_ISOLATED;
+    l2_on_members(b.l2);
+    pass(12000);
+    assert_int_equal(fake_responders.rounds, rounds);
 }
 
 static void a_bridge_without_uplink_waits_for_no_gateway(void **state)
@@ -491,6 +541,8 @@ int main(void)
         BOTH_FAMILIES(tests_the_link_also_when_it_is_just_back),
         BOTH_FAMILIES(a_gateway_that_answers_delays_no_failover),
         BOTH_FAMILIES(a_dead_gateway_prevents_no_failover),
+        BOTH_FAMILIES(on_a_bridge_only_a_request_for_the_ip_shows_the_link),
+        BOTH_FAMILIES(an_owner_that_receives_nothing_sends_no_more_rounds),
         BOTH_FAMILIES(a_bridge_without_uplink_waits_for_no_gateway),
         BOTH_FAMILIES(an_unknown_sender_counts_unless_it_is_a_proxy),
         BOTH_FAMILIES(sends_no_round_when_a_blocked_port_opens),
