@@ -273,19 +273,22 @@ def test_a_probe_is_not_steered_back_to_its_node(site):
                 assert site.node_of((client, server)) == OWNER
 
 
-def test_a_hop_test_names_the_targets(idle):
+@pytest.mark.parametrize("role", ["announcing", "standby", "third"])
+def test_the_event_names_the_node_that_drops_its_share(idle, role):
+    """The standby sends the probes, which cannot come back to it."""
     def told():
         return [e["message"] for e in site.api.posted_events if e["reason"] in ("addressDegraded", "addressSilent")]
     site = idle
     standby = natural_owner(VIPS[0], [TARGET, THIRD])
+    name = {"announcing": OWNER, "standby": standby, "third": THIRD if standby == TARGET else TARGET}[role]
     site.start(flags=(*FLAGS, "--probe-interval=1s"))
     site.until_active()
     site.until_used(*NODES)
-    drop(site, "pod-" + (THIRD if standby == TARGET else TARGET), "tcp dport 8080")
-    until(lambda: any("passes on" in text for text in told()), 6 * PATIENCE, "the Event", step=0.3)
-    text = next(text for text in told() if "passes on" in text)
-    assert f"{OWNER} balances the connections" in text and ", ".join(sorted([TARGET, THIRD])) in text, text
-    assert not any("routes the packets away" in text for text in told())
+    until(lambda: site.owner() == OWNER, PATIENCE, "the elected node announces")
+    drop(site, "pod-" + name, "tcp dport 8080")
+    wanted = rf"[Nn]ode {name} (?!balances)" if name == OWNER else rf"{OWNER} balances the connections.* not accepted by {name}[.;]"
+    until(lambda: any(re.search(wanted, text) for text in told()), 6 * PATIENCE, "the Event", step=0.3)
+    assert all(re.search(wanted, text) for text in told()), told()
 
 
 def test_a_refusing_pod_does_not_move_the_ip(idle):

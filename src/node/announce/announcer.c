@@ -647,7 +647,7 @@ NODISCARD static int open_monitor(struct announcer *a, struct err *err)
         .node = a->options.node,
         .membership = a->membership,
         .each_announcer = each_announcer,
-        .add_targets = announcer_add_targets,
+        .each_target = announcer_each_target,
         .role_of = role_of,
         .router = router_of,
         .identify = identify,

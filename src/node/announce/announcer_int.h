@@ -74,9 +74,9 @@ bool announcer_spares_gateway(struct announcer *a, const struct pool *p, struct 
 struct l2_guard_options announcer_guard_options(const struct announcer *a);
 bool announcer_may_begin(void *arg, const struct node_verdict *verdict, struct ip ip);
 /* announcer_relay.c: `changed` gets the announcer. */
-/* monitor_options.add_targets; `arg` is the announcer. */
-void announcer_add_targets(void *arg, struct ip ip, uint16_t port, const char *announcer,
-                           struct text *to);
+/* monitor_options.each_target; `arg` is the announcer. */
+void announcer_each_target(void *arg, struct ip ip, uint16_t port,
+                           void (*fn)(void *fn_arg, const char *node), void *fn_arg);
 void announcer_open_relay(struct announcer *a, void (*changed)(void *arg));
 void announcer_choose_timeout(struct announcer *a); /* of the failure detection; needs members */
 /* announcer_watch.c: sets the probes of the Service. `verdict` NULL: none. */

@@ -117,20 +117,16 @@ static bool stands_aside(void *arg)
     return w != NULL && decide_stands_aside(w, a->options.node);
 }
 
-void announcer_add_targets(void *arg, struct ip ip, uint16_t port, const char *announcer,
-                           struct text *to)
+void announcer_each_target(void *arg, struct ip ip, uint16_t port,
+                           void (*fn)(void *fn_arg, const char *node), void *fn_arg)
 {
     const struct announcer *a = arg;
     const struct relay_share *s = relay_find_balanced(a->relay, ip, port);
-    CLEANUP(xfreep)
-    const char **names = s != NULL ? xcalloc(s->nodes.count + 1, sizeof(*names)) : NULL;
-    size_t count = 0;
 
     for (size_t i = 0; s != NULL && i < s->nodes.count; i++) {
-        if (s->is_fit[i] && !str_eq(s->nodes.items[i], announcer))
-            names[count++] = s->nodes.items[i];
+        if (s->is_fit[i])
+            fn(fn_arg, s->nodes.items[i]);
     }
-    text_add_names(to, names, count);
 }
 
 /* The tests run in both directions, so without an obstacle every rival can forward to this node. A

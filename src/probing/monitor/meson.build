@@ -2,6 +2,7 @@ lib_monitor = static_library('monitor',
   files(
     'monitor.c',
     'monitor_hops.c',
+    'monitor_own_share.c',
     'monitor_results.c',
     'monitor_shares.c',
     'conflict_probes.c',

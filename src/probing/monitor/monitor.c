@@ -325,6 +325,34 @@ static void on_end(void *arg, const struct probe_fsm *f)
         end_round(m, asking);
 }
 
+/* The IP is resolved as in any turn, so that a broken link is noticed as soon. */
+static void on_resolved(void *arg, const struct probe_fsm *f)
+{
+    struct asking *asking = arg;
+    struct monitor *m = asking->monitor;
+    struct watched *w = asking->watched;
+    const struct probe_path path = asking->path;
+
+    if (f->station_count == 0) {
+        on_end(asking, f);
+        return;
+    }
+    schedule_skip(&m->schedule, &w->scheduled, mono_now());
+    stop_asking(m, w);
+    arm(m);
+    own_share_ask(m, w, &path);
+}
+
+static bool ask_own_share(struct asking *asking)
+{
+    struct monitor *m = asking->monitor;
+    struct watched *w = asking->watched;
+    const struct probe_question q = {.ip = w->ip, .via = w->ip};
+
+    return ip_eq(asking->path.via, w->ip) && own_share_takes_turn(m, w) &&
+           prober_ask(m->tools.prober, &asking->path, &q, on_resolved, asking) >= 0;
+}
+
 static void ask(struct monitor *m, struct watched *w)
 {
     struct asking *asking = xcalloc(1, sizeof(*asking));
@@ -334,7 +362,7 @@ static void ask(struct monitor *m, struct watched *w)
     m->asking = asking;
     m->asking_count++;
     if (monitor_path(m, w, &asking->path) &&
-        (ask_next_hop(asking) ||
+        (ask_next_hop(asking) || ask_own_share(asking) ||
          ask_port(asking, (struct probe_question){.ip = w->ip, .via = asking->path.via})))
         return;
     (void)note_result(asking, &(struct observation){.probe = &none});
@@ -505,6 +533,7 @@ struct monitor *monitor_free(struct monitor *m)
         return NULL;
     timer_stop(&m->timer);
     tracer_free(m->tracer);
+    own_share_done(m);
     while (m->asking != NULL) {
         struct asking *at = m->asking;
 

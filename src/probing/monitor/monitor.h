@@ -79,9 +79,9 @@ struct monitor_options {
     /* Lists the node with the hash `owner`, if any, and then those that announce by BGP. */
     void (*each_announcer)(void *arg, const void *holder, uint32_t owner,
                            void (*fn)(void *fn_arg, const char *node), void *fn_arg);
-    /* Lists the nodes over which the port is balanced, except for `announcer`. May be NULL. */
-    void (*add_targets)(void *arg, struct ip ip, uint16_t port, const char *announcer,
-                        struct text *to);
+    /* Lists the nodes over which the port is balanced. May be NULL. */
+    void (*each_target)(void *arg, struct ip ip, uint16_t port,
+                        void (*fn)(void *fn_arg, const char *node), void *fn_arg);
     enum capture_role (*role_of)(void *arg, struct ip ip);
     void *arg;
 };
@@ -91,7 +91,7 @@ struct monitor *monitor_new(const struct monitor_options *options,
                             const struct asking_tools *tools);
 struct monitor *monitor_free(struct monitor *m); /* accepts and returns NULL */
 
-/* True if the message of another speaker belongs to a hop test. `m` may be NULL. */
+/* True if the message of another speaker belongs to a hop test or a probe. `m` may be NULL. */
 bool monitor_heard(struct monitor *m, const uint8_t *bytes, size_t len);
 /* See tracer_query. Probes go only to ports that are monitored anyway. For other targets, the test
  * just observes the connections of clients. */

@@ -5,8 +5,6 @@
 #include "base/text.h"
 #include "monitor/monitor_int.h"
 
-#include <stdio.h>
-
 bool monitor_path(const struct monitor *m, const struct watched *w, struct probe_path *ret)
 {
     struct ip to = w->is_routed ? m->options.router(m->options.arg, w->ip) : w->ip;
@@ -121,14 +119,33 @@ static void add_gateways(const struct monitor *m, struct hop_test_options *test)
         e->gateways[1].ip = peer;
 }
 
+struct target_sample {
+    struct path_evidence *evidence;
+    size_t seen;
+    uint64_t random;
+};
+
+static void sample_target(void *arg, const char *node)
+{
+    struct target_sample *s = arg;
+    struct path_evidence *e = s->evidence;
+    size_t at;
+
+    if (str_eq(node, e->nodes[0].name))
+        return;
+    e->has_more_targets = ++s->seen > PATH_TARGETS_MAX;
+    at = e->has_more_targets ? (size_t)random_below(&s->random, s->seen) : e->target_count++;
+    if (at < PATH_TARGETS_MAX)
+        e->targets[at].name = node;
+}
+
 static void add_targets(const struct monitor *m, struct path_evidence *e)
 {
-    CLEANUP(text_done) struct text names = {0};
+    struct target_sample s = {.evidence = e, .random = (uint64_t)mono_now().ns};
 
-    if (m->options.add_targets != NULL && e->node_count > 0 && e->target.port_count > 0)
-        m->options.add_targets(m->options.arg, e->target.ip, e->target.ports[0], e->nodes[0].name,
-                               &names);
-    (void)snprintf(e->balanced_to, sizeof(e->balanced_to), "%s", text_str(&names));
+    if (m->options.each_target != NULL && e->node_count > 0 && e->target.port_count > 0 &&
+        e->target_count == 0)
+        m->options.each_target(m->options.arg, e->target.ip, e->target.ports[0], sample_target, &s);
 }
 
 static void prepare(void *arg, void *subject, uint16_t port, struct hop_test_options *test)
@@ -155,6 +172,11 @@ static void prepare(void *arg, void *subject, uint16_t port, struct hop_test_opt
         e->nodes[i].is_prober = str_eq(e->nodes[i].name, m->options.node);
         if (e->router.family != IP_NONE || i > 0)
             test->next_hops[i] = next_hop_of(m, e->nodes[i].name, &test->path);
+    }
+    for (size_t i = 0; i < e->target_count; i++) {
+        test->targets[i] = next_hop_of(m, e->targets[i].name, &test->path);
+        e->targets[i].is_known_to_fail = str_eq(e->targets[i].name, m->options.node) &&
+                                         w->own_share.failures == SCHEDULE_FAILURES;
     }
 }
 
@@ -242,7 +264,7 @@ bool monitor_heard(struct monitor *m, const uint8_t *bytes, size_t len)
     struct trace_message message;
 
     if (trace_read(&message, &r) < 0)
-        return false;
+        return m != NULL && own_share_heard(m, bytes, len);
     if (m != NULL && m->tracer != NULL)
         tracer_heard(m->tracer, &message);
     return true;

@@ -27,6 +27,11 @@ struct watched {
     uint8_t port, port_count; /* `port`: the index of that of the cause */
     uint8_t complaints;       /* enum monitor_complaints */
     uint8_t reported;         /* enum cause, with the result of hop tests */
+    struct {
+        uint8_t port;     /* the index of the next one to probe */
+        uint8_t failures; /* in a row, up to SCHEDULE_FAILURES */
+        bool is_due;
+    } own_share; /* monitor_own_share.c */
     bool is_turn_of_hop : 1;
     bool is_routed : 1, keeps_source : 1, is_seen : 1, is_steady : 1;
     bool was_resolved : 1; /* a host has ever answered for it by ARP or NDP */
@@ -65,7 +70,8 @@ struct monitor {
     struct tracer *tracer; /* NULL: no hop tests */
     struct asking *asking;
     size_t asking_count;
-    struct prefix *subnets; /* of this node; owned */
+    struct share_request *requests; /* of other nodes; monitor_own_share.c */
+    struct prefix *subnets;         /* of this node; owned */
     size_t subnet_count, subnet_cap;
     bool knows_subnets;
     uint64_t counts[TIME_BOUNDS + 1];
@@ -89,3 +95,13 @@ void monitor_hint(struct monitor *m, struct watched *w, enum retest_hint hint, u
  * to one of the next hops, in turn. Returns its IP, or IP_NONE for a probe through the router. */
 struct ip monitor_next_hop(const struct monitor *m, struct watched *w,
                            const struct probe_path *path);
+
+/* monitor_own_share.c */
+/* Whether this turn of the IP belongs to this node's share of a balanced Service. */
+bool own_share_takes_turn(const struct monitor *m, struct watched *w);
+void own_share_ask(struct monitor *m, struct watched *w, const struct probe_path *path);
+/* Replaces `f` if this node drops its share, and nothing else is known to fail. */
+void own_share_add_finding(const struct monitor *m, const struct watched *w, struct finding *f,
+                           struct arena *a);
+bool own_share_heard(struct monitor *m, const uint8_t *bytes, size_t len); /* as monitor_heard */
+void own_share_done(struct monitor *m);

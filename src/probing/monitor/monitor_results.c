@@ -6,7 +6,7 @@
 
 #include <time.h>
 
-static struct finding finding_of(const struct watched *w, struct arena *a)
+static struct finding finding_of(const struct monitor *m, const struct watched *w, struct arena *a)
 {
     const struct finding hops = traced_finding(w->traced);
     const struct finding probe = {.ip = w->ip,
@@ -15,8 +15,10 @@ static struct finding finding_of(const struct watched *w, struct arena *a)
                                   .text = w->text != NULL ? w->text : "",
                                   .problem = finding_problem_decode(w->problem, a),
                                   .since_s = w->since_s};
+    struct finding f = finding_merge(&probe, &hops, a);
 
-    return finding_merge(&probe, &hops, a);
+    own_share_add_finding(m, w, &f, a);
+    return f;
 }
 
 /* --- reporting --- */
@@ -73,7 +75,7 @@ static struct monitor_change change_to(enum cause cause)
 void monitor_report(struct monitor *m, struct watched *w, const char *text)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    const struct finding f = finding_of(w, a);
+    const struct finding f = finding_of(m, w, a);
     struct monitor_change c = change_to(f.cause);
 
     if (c.kind == change_to(w->reported).kind)
@@ -117,6 +119,7 @@ void monitor_each_watched(const struct monitor *m, void (*fn)(void *arg, struct 
 }
 
 struct viewer {
+    const struct monitor *monitor;
     monitor_view_fn fn;
     void *arg;
     struct arena *arena;
@@ -127,7 +130,7 @@ static void view(void *arg, struct watched *w)
     const struct viewer *viewer = arg;
     const struct monitor_view v = {
         .holder = w->holder,
-        .finding = finding_of(w, viewer->arena),
+        .finding = finding_of(viewer->monitor, w, viewer->arena),
         .result = w->result,
         .is_routed = w->is_routed,
         .owners = w->owners,
@@ -141,5 +144,5 @@ void monitor_each(const struct monitor *m, monitor_view_fn fn, void *arg)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
 
-    monitor_each_watched(m, view, &(struct viewer){fn, arg, a});
+    monitor_each_watched(m, view, &(struct viewer){m, fn, arg, a});
 }

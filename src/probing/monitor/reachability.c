@@ -530,6 +530,9 @@ bool reachability_heard(struct reachability *r, const uint8_t *bytes, size_t len
     case REACHABILITY_REMINDER:
         on_reminder(r, &m);
         break;
+    case REACHABILITY_SHARE_REQUEST:
+    case REACHABILITY_SHARE_RESULT:
+        return false; /* for the monitor */
     }
     return true;
 }

@@ -30,6 +30,10 @@ enum reachability_kind {
     REACHABILITY_REQUEST,       /* owner to witness: probe `targets` on the link of `ip` */
     REACHABILITY_RESULT,        /* witness to owner: `answers` to the request `id` */
     REACHABILITY_REMINDER,      /* to a speaker that has restarted: its node was unreachable */
+    /* Standby to owner: send a balanced SYN for `ip` and `port` to TARGET_STANDBY at `owner_mac`.
+     */
+    REACHABILITY_SHARE_REQUEST,
+    REACHABILITY_SHARE_RESULT,
 };
 
 enum { REACHABILITY_NAME_SIZE = 256, REACHABILITY_MESSAGE_MAX = 384 };

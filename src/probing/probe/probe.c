@@ -7,6 +7,7 @@
 #include "base/random.h"
 #include "base/timer.h"
 #include "net/tap.h"
+#include "netfilter/relay_table_wire.h"
 #include "probe/probe_socket.h"
 
 #include <errno.h>
@@ -79,6 +80,7 @@ static void send_segment(const struct run *r, enum probe_segment_kind kind)
         .from_port = r->fsm.from_port,
         .to_port = r->fsm.question.port,
         .sequence = r->fsm.sequence,
+        .ttl = r->fsm.question.is_balanced ? RELAY_TTL_DONE : 0,
     };
     uint8_t frame[PROBE_FRAME_MAX];
 

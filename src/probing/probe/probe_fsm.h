@@ -24,6 +24,7 @@ struct probe_question {
     bool awaits_all;       /* stations for a second, since Linux delays replies by proxy */
     bool is_urgent;        /* its requests leave before those of other probes */
     bool ignores_refusals; /* a RST or ICMP error, which any host can forge, counts as silence */
+    bool is_balanced;      /* it looks like a balanced SYN, which `via` does not pass on again */
     /* 1 to BURST_MAX for the probes of a hop test, which carry it in bits 8 to 15 of the sequence
      * number. They send one SYN, since a second could reach another endpoint and hide the loss. */
     uint8_t burst;

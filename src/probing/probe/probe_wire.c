@@ -29,16 +29,16 @@ enum {
     ICMP6_UNREACHABLE = 1,
 };
 
-static void write_head6(struct wr *w, const struct probe_source *from, struct ip to, uint8_t next,
-                        uint16_t len)
+static void write_head6(struct wr *w, const struct ip ends[2], uint16_t len, uint8_t next,
+                        uint8_t hop_limit)
 {
     wr_u16(w, ETH_P_IPV6);
     wr_u32(w, UINT32_C(6) << 28); /* no traffic class, no flow label */
     wr_u16(w, len);
     wr_u8(w, next);
-    wr_u8(w, next == IPPROTO_ICMPV6 ? NDP_HOP_LIMIT : HOP_LIMIT);
-    wr_ip(w, from->ip);
-    wr_ip(w, to);
+    wr_u8(w, hop_limit);
+    wr_ip(w, ends[0]);
+    wr_ip(w, ends[1]);
 }
 
 /* --- address resolution --- */
@@ -71,7 +71,8 @@ static size_t write_solicitation(uint8_t ret[PROBE_FRAME_MAX], const struct prob
     wr_u16(&w, 0x3333); /* RFC 2464 section 7 */
     wr_u32(&w, (uint32_t)group.lo);
     wr_bytes(&w, from->mac, ETH_ALEN);
-    write_head6(&w, has_source ? from : &unspecified, group, IPPROTO_ICMPV6, len);
+    write_head6(&w, (const struct ip[]){has_source ? from->ip : unspecified.ip, group}, len,
+                IPPROTO_ICMPV6, NDP_HOP_LIMIT);
     icmp = w.len;
     wr_u8(&w, NDP_SOLICIT);
     wr_u8(&w, 0);
@@ -98,7 +99,7 @@ size_t probe_write_request(uint8_t ret[PROBE_FRAME_MAX], const struct probe_sour
 
 /* --- segments --- */
 
-static void write_head4(struct wr *w, const struct probe_source *from, struct ip to)
+static void write_head4(struct wr *w, const struct probe_source *from, struct ip to, uint8_t ttl)
 {
     size_t start, checksum;
 
@@ -109,7 +110,7 @@ static void write_head4(struct wr *w, const struct probe_source *from, struct ip
     wr_u16(w, IP4_LEN + TCP_LEN);
     wr_u16(w, 0);
     wr_u16(w, 0x4000); /* do not fragment */
-    wr_u8(w, HOP_LIMIT);
+    wr_u8(w, ttl);
     wr_u8(w, IPPROTO_TCP);
     checksum = wr_hole16(w);
     wr_ip(w, from->ip);
@@ -123,13 +124,14 @@ size_t probe_write_segment(uint8_t ret[PROBE_FRAME_MAX], const struct probe_sour
     struct wr w = wr_to(ret, PROBE_FRAME_MAX);
     size_t address_len = s->to.family == IP_V4 ? 4 : 16, tcp, checksum;
     uint32_t sum = IPPROTO_TCP + TCP_LEN; /* of the pseudo-header, RFC 9293 section 3.1 */
+    const uint8_t ttl = s->ttl != 0 ? s->ttl : HOP_LIMIT;
 
     wr_bytes(&w, s->to_mac, ETH_ALEN);
     wr_bytes(&w, from->mac, ETH_ALEN);
     if (s->to.family == IP_V4)
-        write_head4(&w, from, s->to);
+        write_head4(&w, from, s->to, ttl);
     else
-        write_head6(&w, from, s->to, IPPROTO_TCP, TCP_LEN);
+        write_head6(&w, (const struct ip[]){from->ip, s->to}, TCP_LEN, IPPROTO_TCP, ttl);
     tcp = w.len;
     wr_u16(&w, s->from_port);
     wr_u16(&w, s->to_port);

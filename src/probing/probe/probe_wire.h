@@ -37,6 +37,7 @@ struct probe_segment {
     struct ip to;
     uint16_t from_port, to_port;
     uint32_t sequence;
+    uint8_t ttl; /* 0: the usual one */
 };
 
 size_t probe_write_segment(uint8_t ret[PROBE_FRAME_MAX], const struct probe_source *from,

@@ -18,6 +18,7 @@
 enum {
     FRONT_PROBES = 64, /* find one broken endpoint among ten in 99 of 100 tests */
     GATEWAY_PROBES = 4,
+    TARGET_PROBES = 2, /* for each target of a balanced Service, out of FRONT_PROBES */
     DIRECT_PROBES = 48 /* shared among the next hops */
 };
 
@@ -31,7 +32,7 @@ enum {
 #define CAPTURE_NS (3 * NS_PER_SEC)
 #define FINISH_NS (6 * NS_PER_SEC)
 
-/* The router or the owner of the IP, a BGP next hop, or a gateway. */
+/* The router or the owner of the IP, a BGP next hop, a target, or a gateway. */
 struct way {
     struct hop_test *test;
     struct probe_tally *tally;
@@ -45,7 +46,7 @@ struct hop_test {
     enum { STEP_STARTING, STEP_PROBING, STEP_FINISHING } step;
     struct mono step_began, resend_at;
     struct timer timer;
-    struct way ways[1 + PATH_NODES_MAX + 2 * PATH_GATEWAYS];
+    struct way ways[1 + PATH_NODES_MAX + PATH_TARGETS_MAX + 2 * PATH_GATEWAYS];
     size_t way_count;
     unsigned pending; /* probes */
     uint8_t sent;
@@ -113,6 +114,17 @@ static void add_gateway(struct hop_test *t, struct gateway_evidence *g)
         t->ways[i].question.burst = (uint8_t)(t->ways[i].question.burst % BURST_MAX + 1);
     if (t->way_count > first)
         t->ways[first + 1].question.ip = t->options.control;
+}
+
+/* The announcing node does not see these probes. */
+static void add_target(struct hop_test *t, struct target_evidence *target, struct ip ip)
+{
+    struct way *w = &t->ways[t->way_count];
+
+    target->name = arena_strdup(t->arena, target->name);
+    add_way(t, ip, &target->direct, TARGET_PROBES);
+    w->question.is_balanced = w->unsent > 0;
+    t->ways[0].unsent -= w->unsent;
 }
 
 /* False if all have been sent. */
@@ -238,6 +250,8 @@ struct hop_test *hop_test_new(const struct hop_test_options *options)
     }
     for (size_t i = 0; i < PATH_GATEWAYS; i++)
         add_gateway(t, &e->gateways[i]);
+    for (size_t i = 0; i < e->target_count; i++)
+        add_target(t, &e->targets[i], options->targets[i]);
     timer_init(&t->timer, options->base, LOOP_PRIORITY_WORK, on_tick, t);
     timer_in(&t->timer, 0);
     return t;

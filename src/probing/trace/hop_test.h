@@ -19,6 +19,7 @@ struct hop_test_options {
     struct path_evidence evidence; /* without results; the names of the nodes are copied */
     struct probe_path path;        /* towards the IP; zeroed: send no probes */
     struct ip next_hops[PATH_NODES_MAX]; /* the IPs of the nodes on that link, or IP_NONE */
+    struct ip targets[PATH_TARGETS_MAX]; /* likewise, of evidence.targets */
     struct ip control; /* the IP of any other node there, to test evidence.gateways */
     bool is_slow;      /* send 10 probes per second instead of 25 */
     trace_send_fn send;

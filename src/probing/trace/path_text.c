@@ -61,6 +61,28 @@ static const char *failing_endpoints(const struct capture_summary *s, struct are
     return arena_strdup(a, text_str(&t));
 }
 
+/* Names the nodes that fail all direct probes, or else some. Otherwise, it may be any node. */
+static const char *failing_targets(const struct path_evidence *e, struct arena *a)
+{
+    const char *names[PATH_TARGETS_MAX];
+    CLEANUP(text_done) struct text t = {0};
+    size_t count = 0;
+
+    for (int doubt = 0; doubt < 3 && count == 0; doubt++) {
+        if (doubt == 2 && e->has_more_targets)
+            return "one of the other nodes";
+        for (size_t i = 0; i < e->target_count; i++) {
+            const struct probe_tally *d = &e->targets[i].direct;
+
+            if (doubt == 2 || e->targets[i].is_known_to_fail ||
+                (d->failed > 0 && (doubt == 1 || d->passed == 0)))
+                names[count++] = e->targets[i].name;
+        }
+    }
+    text_add_names(&t, names, count);
+    return arena_strdup(a, text_str(&t));
+}
+
 const struct problem *path_problem(const struct path_evidence *e, const struct broken_hop *hop,
                                    struct arena *a)
 {
@@ -73,7 +95,7 @@ const struct problem *path_problem(const struct path_evidence *e, const struct b
     case FATE_DROPPED:
         return dropped(e, hop, a);
     case FATE_UNTRANSLATED:
-        return path_is_balanced(e) ? PROBLEM(a, PASSED_ON, n->name, e->balanced_to)
+        return path_is_balanced(e) ? PROBLEM(a, PASSED_ON, n->name, failing_targets(e, a))
                                    : PROBLEM(a, NODE_WITHOUT_RULES, n->name);
     case FATE_NODE_REFUSED:
         return PROBLEM(a, NODE_REFUSES, n->name);

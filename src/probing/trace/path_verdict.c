@@ -378,6 +378,20 @@ static void judge_gateway(struct finding *f, const struct path_evidence *e,
     f->text = f->problem->text;
 }
 
+/* No probe of this test reaches the prober's own share, so their success says nothing about it. */
+static void judge_own_share(struct finding *f, const struct path_evidence *e, struct arena *a)
+{
+    for (size_t i = 0; i < e->target_count && f->cause == CAUSE_ACCEPTED; i++) {
+        if (!e->targets[i].is_known_to_fail)
+            continue;
+        f->cause = CAUSE_DEGRADED;
+        f->tried = (unsigned)e->target_count + 1; /* as if each node had got one connection */
+        f->passed = f->tried - 1;
+        f->problem = PROBLEM(a, PASSED_ON, e->nodes[0].name, e->targets[i].name);
+        f->text = f->problem->text;
+    }
+}
+
 struct path_verdict path_judge(const struct path_evidence *e, struct arena *a)
 {
     struct path_verdict v = {
@@ -410,5 +424,6 @@ struct path_verdict path_judge(const struct path_evidence *e, struct arena *a)
     }
     for (size_t i = 0; i < PATH_GATEWAYS; i++)
         judge_gateway(&v.finding, e, &e->gateways[i], a);
+    judge_own_share(&v.finding, e, a);
     return v;
 }

@@ -11,7 +11,7 @@
 
 enum { PATH_NODES_MAX = 8 }; /* a test samples so many BGP next hops */
 
-enum { PATH_NAMES_SIZE = 384 };
+enum { PATH_TARGETS_MAX = 16 }; /* likewise, of the nodes that a Service is balanced to */
 
 /* Probes as their sender counts them. Those that came back to it are only in `returned`. */
 struct probe_tally {
@@ -34,6 +34,13 @@ struct gateway_evidence {
 };
 enum { PATH_GATEWAYS = 2 }; /* that of the default route, and a BGP peer */
 
+/* A node to which the announcing one passes a share of the connections. */
+struct target_evidence {
+    const char *name;
+    struct probe_tally direct;
+    bool is_known_to_fail; /* it is the prober, and has failed the probes of the announcing node */
+};
+
 struct path_evidence {
     struct capture_target target;
     struct ip router;         /* of the probes; IP_NONE: the IP is in the prober's subnet */
@@ -41,7 +48,9 @@ struct path_evidence {
     struct node_evidence nodes[PATH_NODES_MAX]; /* that announce the IP */
     size_t node_count;
     struct gateway_evidence gateways[PATH_GATEWAYS];
-    char balanced_to[PATH_NAMES_SIZE]; /* the other nodes of a balanced Service; otherwise empty */
+    struct target_evidence targets[PATH_TARGETS_MAX]; /* without the announcing node */
+    size_t target_count;
+    bool has_more_targets;
     bool is_bgp;
     bool has_more_nodes;
     bool is_restricted; /* loadBalancerSourceRanges may drop some clients on purpose */
@@ -51,7 +60,7 @@ struct path_evidence {
 /* Whether FATE_UNTRANSLATED means that the node has passed the connection to another one. */
 static inline bool path_is_balanced(const struct path_evidence *e)
 {
-    return e->balanced_to[0] != '\0';
+    return e->target_count > 0;
 }
 
 struct path_verdict {

@@ -88,15 +88,23 @@ static void a_balancing_node_is_not_blamed_for_the_pods_of_others(void **state)
 
     (void)state;
     probes(20, FATE_UNTRANSLATED);
-    memcpy(e.balanced_to, "elm, fir", sizeof("elm, fir"));
+    e.targets[e.target_count++].name = "elm";
+    e.targets[e.target_count++].name = "fir";
     oak->has_dsr = e.target.keeps_source = true;
     expect(CAUSE_DEGRADED, "not accepted by elm, fir");
+    e.targets[0].direct = (struct probe_tally){.passed = 1, .failed = 1};
+    expect(CAUSE_DEGRADED, "not accepted by elm.");
+    e.targets[1].direct.failed = 2;
+    expect(CAUSE_DEGRADED, "not accepted by fir.");
     f = path_judge(&e, a).finding;
     for (size_t i = 0; i < f.edge_count; i++)
         assert_int_equal(f.edges[i].passed, 64);
     probes(64, FATE_UNTRANSLATED); /* a NetworkPolicy may block only the probes */
-    memcpy(e.balanced_to, "elm", sizeof("elm"));
+    e.targets[e.target_count++].name = "elm";
     expect(CAUSE_NOT_PROBED, "not accepted by elm");
+    probes(0, FATE_UNTRANSLATED);
+    e.targets[e.target_count++] = (struct target_evidence){.name = "elm", .is_known_to_fail = true};
+    expect(CAUSE_DEGRADED, "not accepted by elm;");
 }
 
 static void stray_clients_are_no_outage(void **state)
