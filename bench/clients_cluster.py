@@ -45,6 +45,7 @@ class Cluster:
         self.network = Network(lab, layout, options.ipv6)
         self.nodes = self.network.nodes
         self.installed: str | None = None
+        self.container = container()  # of the Pods that reset() creates
         lab.plane.create_namespace(NAMESPACE, {"pod-security.kubernetes.io/enforce": "privileged"})
         for pair in *self.network.layer2.values(), self.network.bgp:
             self.add_services(pair)
@@ -170,7 +171,7 @@ class Cluster:
         if self.admin.find("Deployment", "echo", "default"):
             self.admin.delete("Deployment", "echo", "default")
         for node in self.nodes:
-            self.add_pod("echo-" + node, node, LABELS, container())
+            self.add_pod("echo-" + node, node, LABELS, self.container)
         self._until_pods(len(self.nodes))
         self.until_announced()
 

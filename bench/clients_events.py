@@ -217,12 +217,12 @@ def shut_down(cluster: Cluster, node: str, by_kubelet: bool) -> None:
 
 
 def boot(cluster: Cluster, node: str, order: str) -> None:
+    """Starts the programs of a node that has been powered on."""
     def container_of(pod: dict) -> str | None:
         return pod["status"]["containerStatuses"][0].get("containerID")
 
     lab, proxy, pod = cluster.lab, cluster.lab.plane.proxies[node], cluster.speaker(node)
     say(f"{node} boots: {order}")
-    lab.power_on(node)
     if order == "kube-proxy first":
         proxy.start()
         wait(lambda: cluster.network.bgp[0] in lab.net.run(node, "nft", "list", "ruleset"), "kube-proxy has written its rules")
@@ -246,6 +246,7 @@ def rolling_reboot(cluster: Cluster, meter: Meter, first: str) -> None:
         cluster.lab.kubectl("drain", node, "--ignore-daemonsets", "--delete-emptydir-data")
         shut_down(cluster, node, by_kubelet)
         time.sleep(15)
+        cluster.lab.power_on(node)
         boot(cluster, node, BOOT_ORDERS[nodes.index(node)])
         cluster.lab.kubectl("uncordon", node)
         wait(lambda: network.next_hops(network.bgp[0]) == len(nodes) and network.owners(network.layer2[node][:1]) == [node],

@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import itertools
 import json
+import multiprocessing
 import os
 import pathlib
 import re
@@ -20,7 +21,9 @@ TAIL_S = 2  # after an event, so that every open connection sends again
 
 
 def say(text: str) -> None:
-    print(f"{time.strftime('%T')} load {os.getloadavg()[0]:.0f}: {text}", file=sys.stderr, flush=True)
+    """A child process adds its name."""
+    side = multiprocessing.current_process().name + ": " if multiprocessing.parent_process() else ""
+    print(f"{time.strftime('%T')} load {os.getloadavg()[0]:.0f}: {side}{text}", file=sys.stderr, flush=True)
 
 
 class Meter:

@@ -8,7 +8,7 @@ import signal
 import time
 import typing
 
-from clients_cluster import LABELS, PROXY_S, Cluster, container, is_running, wait
+from clients_cluster import LABELS, PROXY_S, Cluster, is_running, wait
 from clients_events import processes
 from clients_meter import say
 from lab.objects import NAMESPACE
@@ -21,22 +21,23 @@ PAUSE_S = 6
 class Events:
     """The connections use the Pods on two nodes. The third node gets a Pod only when the Services scale up."""
 
+    # Each event is a method that takes a random node.
+    WEIGHTS: typing.ClassVar = {"delete_speaker": 2, "kill_speaker": 2, "restart_speakers": 1, "stall_speaker": 2, "stall_node": 3,
+                                "withdraw_or_return": 5, "scale": 2}
+
     def __init__(self, cluster: Cluster, seed: int):
         self.cluster, self.admin, self.random = cluster, cluster.admin, random.Random(seed)
         self.spare, *self.serving = self.random.sample(cluster.nodes, len(cluster.nodes))
         self.withdrawn: dict[str, str] = {}  # how, by node; this lasts during the events that follow
         self.played: collections.Counter[str] = collections.Counter()
-        self.is_scaled_up = True
-        self.scale(self.spare)
+        self.is_scaled_up = False
+        self._remove_pod("echo-" + self.spare)
         time.sleep(2 * PROXY_S)
 
     def play_one(self) -> None:
-        weights: dict[typing.Callable[[str], None], int] = {
-            self.delete_speaker: 2, self.kill_speaker: 2, self.restart_speakers: 1, self.stall_speaker: 2, self.stall_node: 3,
-            self.withdraw_or_return: 5, self.scale: 2}
-        [event] = self.random.choices(list(weights), list(weights.values()))
-        event(self.random.choice(self.cluster.nodes))
-        self.played[event.__name__.replace("_", " ")] += 1
+        [name] = self.random.choices(list(self.WEIGHTS), list(self.WEIGHTS.values()))
+        getattr(self, name)(self.random.choice(self.cluster.nodes))
+        self.played[name.replace("_", " ")] += 1
         time.sleep(self.random.uniform(0, PAUSE_S))
 
     def _speaker_processes(self, node: str) -> list[int]:
@@ -89,10 +90,12 @@ class Events:
         returns = node in self.withdrawn
         if not returns:
             self.withdrawn[node] = self.random.choice([how for how in WITHDRAWALS if node != self.spare or how != "deselect"])
-        how = self.withdrawn.pop(node) if returns else self.withdrawn[node]
+        self._set_withdrawn(node, self.withdrawn.pop(node) if returns else self.withdrawn[node], returns)
+
+    def _set_withdrawn(self, node: str, how: str, returns: bool) -> None:
         say(f"{'undo: ' if returns else ''}{how} {node}")
         if how == "deselect":  # the Pod leaves the Services and keeps its connections, as during a long graceful shutdown
-            self.cluster.add_pod("echo-" + node, node, LABELS if returns else {"app": "echo"}, container())
+            self.cluster.add_pod("echo-" + node, node, LABELS if returns else {"app": "echo"}, self.cluster.container)
         else:
             field, key = ("annotations", "steellb.io/drain") if how == "drain" else ("labels", EXCLUDED)
             self.admin.patch("Node", node, {"metadata": {field: {key: None if returns else "true"}}})
@@ -101,7 +104,10 @@ class Events:
         name, self.is_scaled_up = "echo-" + self.spare, not self.is_scaled_up
         say(f"scale {'up' if self.is_scaled_up else 'down'} on {self.spare}")
         if self.is_scaled_up:
-            self.cluster.add_pod(name, self.spare, LABELS, container())
+            self.cluster.add_pod(name, self.spare, LABELS, self.cluster.container)
         else:
-            self.admin.delete("Pod", name, "default")
-            wait(lambda: not self.admin.find("Pod", name, "default"), "the Pod has ended")
+            self._remove_pod(name)
+
+    def _remove_pod(self, name: str) -> None:
+        self.admin.delete("Pod", name, "default")
+        wait(lambda: not self.admin.find("Pod", name, "default"), "the Pod has ended")

@@ -3,15 +3,21 @@
 // A server for Pods that answers each TCP or UDP message with ".". For two seconds after SIGTERM it
 // answers "E", which asks the client to close its connection. "echo busy" only uses CPU time.
 // The TCP message "N" also gets the host's name, after that character.
+//
+// "echo named" ignores SIGTERM, and takes lines that consist of a verb and a text. It answers with
+// the text and the host's name. After the verb "C" it closes the connection, and after "R" it
+// repeats the answer every second.
 #include <arpa/inet.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
-enum { PORT = 8080, EVENTS = 256, BACKLOG = 1024, GRACE_S = 2 };
+enum { PORT = 8080, EVENTS = 256, BACKLOG = 1024, GRACE_S = 2, SOCKETS = 4096, LINE = 128 };
 
 static volatile sig_atomic_t is_ending; /* global: a signal handler has no argument */
 
@@ -51,6 +57,47 @@ static ssize_t answer_tcp(int fd, char request)
     return send(fd, reply, strlen(reply), MSG_NOSIGNAL);
 }
 
+/* Returns false if the connection is to be closed. A client sends one line at a time. */
+static bool answer_named(int fd, char repeated[LINE])
+{
+    char line[LINE / 2] = "", host[LINE / 4] = "", reply[LINE];
+
+    if (read(fd, line, sizeof(line) - 1) <= 0)
+        return false;
+    line[strcspn(line, "\n")] = '\0';
+    gethostname(host, sizeof(host) - 1);
+    snprintf(reply, sizeof(reply), "%s %s\n", line + 1, host);
+    if (line[0] == 'R')
+        memcpy(repeated, reply, LINE);
+    return send(fd, reply, strlen(reply), MSG_NOSIGNAL) > 0 && line[0] != 'C';
+}
+
+static void serve_named(int poll, int tcp)
+{
+    char repeated[SOCKETS][LINE] = {""};
+
+    signal(SIGTERM, SIG_IGN);
+    for (time_t last = 0;;) {
+        struct epoll_event event;
+        int fd = epoll_wait(poll, &event, 1, 1000) == 1 ? event.data.fd : -1;
+
+        if (fd == tcp) {
+            while ((fd = accept(tcp, NULL, NULL)) >= 0 && fd < SOCKETS)
+                watch(poll, fd);
+        } else if (fd >= 0 && !answer_named(fd, repeated[fd])) {
+            repeated[fd][0] = '\0';
+            close(fd);
+        }
+        if (time(NULL) == last)
+            continue;
+        last = time(NULL);
+        for (fd = 0; fd < SOCKETS; fd++) {
+            if (repeated[fd][0])
+                send(fd, repeated[fd], strlen(repeated[fd]), MSG_NOSIGNAL | MSG_DONTWAIT);
+        }
+    }
+}
+
 static void answer(int poll, int tcp, int udp, int fd)
 {
     struct sockaddr_in6 from;
@@ -71,8 +118,11 @@ static void answer(int poll, int tcp, int udp, int fd)
 int main(int argc, char **argv)
 {
     int poll = epoll_create1(0);
-    int tcp = open_port(poll, SOCK_STREAM), udp = open_port(poll, SOCK_DGRAM);
+    int tcp = open_port(poll, SOCK_STREAM), udp;
 
+    if (argc == 2 && strcmp(argv[1], "named") == 0)
+        serve_named(poll, tcp);
+    udp = open_port(poll, SOCK_DGRAM);
     signal(SIGTERM, on_signal);
     signal(SIGALRM, on_signal);
     if (argc == 2 && strcmp(argv[1], "busy") == 0) {

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The client of bench/clients.py must count faults, or the benchmark would report zeros for every product."""
+"""The clients in bench/ must count faults, or the benchmarks would report zeros for every product."""
+import importlib
 import json
 import socket
 import subprocess
@@ -52,3 +53,29 @@ def test_only_connections_to_a_stopped_pod_are_excused(net, is_stopped):
     client.terminate()
     [counts] = json.load(client.stdout)
     assert (counts["stopped"], counts["broken"], counts["hung"]) == ((120, 0, 0) if is_stopped else (0, 120, 0))
+
+
+def test_the_differential_client_tells_the_harms_apart(net, monkeypatch):
+    monkeypatch.syspath_prepend(ROOT / "bench")
+    module = importlib.import_module("differential_client")
+    monkeypatch.setattr(module, "HANG_S", 5)
+    ips = {"192.0.2.1": "healthy", "192.0.2.2": "BROKE", "192.0.2.3": "HUNG", "192.0.2.4": "GOT_FOREIGN_DATA"}
+    lan.namespaces(net, "host")
+    lan.address(net, "host", "lo", *ips, "192.0.2.9")
+    net.popen("host", images.compiled("echo", net.folder), "named")
+    until(lambda: net.run("host", "ss", "-Htln"), PATIENCE, "the server listens")
+    with module.Client(net._name("host"), ips, ["192.0.2.9"], 2) as client:
+        client.check()
+        assert client.take_results()[0] == []
+        # The last rule changes the first character of an answer, which follows a TCP header of 32 bytes.
+        net.run("host", "nft", "-f", "-", stdin="""table ip fault { chain input { type filter hook input priority 0
+            ip daddr 192.0.2.2 tcp dport 8080 reject with tcp reset
+            ip saddr 192.0.2.2 tcp sport 8080 tcp flags psh drop
+            ip saddr 192.0.2.3 drop
+            ip saddr 192.0.2.4 tcp flags psh @th,256,8 set 0x78; }; }\n""")
+        for _ in range(2):  # the first can still see earlier answers
+            client.check()
+        failures, _ = client.take_results()
+    # A client that only receives sends nothing that could be rejected.
+    assert {(failure.service, failure.kind, failure.harm.name) for failure in failures} == {
+        (harm, kind, "HUNG" if (harm, kind) == ("BROKE", "receiving") else harm) for harm in [*ips.values()][1:] for kind in module.KINDS}

@@ -1,0 +1,152 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""Plays the same random events on two clusters with real kubelets: one with the chart's defaults, and one with speaker.netAdmin=false.
+
+    bench/differential.py                                       30 minutes with a new seed
+    bench/differential.py --seed 7 --events migrate,reboot      only these events, in this order
+
+The exit status is 1 if a connection breaks, hangs or gets another's data only with the defaults, or if the defaults lose a long
+connection whose Pod lives. These faults go to stdout, and the events go to stderr.
+"""
+import argparse
+import collections
+import contextlib
+import itertools
+import multiprocessing
+import multiprocessing.connection
+import os
+import pathlib
+import random
+import resource
+import shutil
+import sys
+import tempfile
+import time
+import typing
+
+import clients_products
+import common
+from clients import names_from, positive, save_logs
+from clients_cluster import Cluster, container
+from clients_meter import say
+from clients_network import Layout
+from differential_client import Client
+from differential_events import Events
+from differential_site import Site
+from differential_verdict import Outcome, faults
+from lab import images, runtime
+from lab.kubelets import Lab
+
+SIDES = {"defaults": "steellb", "control": "no-netadmin"}
+EXAMPLES = 3  # connections that are printed for each Service and kind of client
+Pipe = multiprocessing.connection.Connection
+
+
+def parse_options() -> argparse.Namespace:
+    ap = common.parser(__doc__)
+    ap.epilog = "events: " + " ".join(Events.WEIGHTS)
+    ap.add_argument("--seed", type=int, default=random.randrange(10**6), help="selects the events; random by default")
+    ap.add_argument("--minutes", type=positive, default=30)
+    ap.add_argument("--events", type=names_from([*Events.WEIGHTS]), help="play these once, instead of random ones")
+    ap.add_argument("--clients", type=positive, default=12, help="for each Service and kind of client")
+    ap.add_argument("--ipv6", action="store_true", help="dual-stack nodes and IPv6 Services")
+    ap.add_argument("--proxy-mode", default="nftables", choices=("nftables", "iptables"))
+    ap.add_argument("--image", type=pathlib.Path, help="an archive from `make image`; the program of --steellb replaces its own")
+    ap.add_argument("--logs", type=pathlib.Path, metavar="FOLDER", help="save the Pods' logs, and all failures of both sides")
+    ap.set_defaults(services=0, annotation=[], set=[])
+    return ap.parse_args()
+
+
+def run_side(side: str, folder: str, options: argparse.Namespace, pipe: Pipe) -> None:
+    """Runs in a process of its own. It answers each name of an event with the outcome, until the pipe is closed."""
+    with contextlib.redirect_stdout(sys.stderr), Lab(lambda target: shutil.copytree(folder, target, dirs_exist_ok=True), with_ours=False,
+                                                     proxy_mode=options.proxy_mode, dual_stack=options.ipv6) as lab:
+        cluster = Cluster(lab, Layout(3), options)
+        cluster.container = container(args=["named"])
+        site = Site(cluster)
+        cluster.install(SIDES[side])
+        site.add_services()
+        client = Client(lab.net._name("user"), site.titles, site.sources, options.clients)
+        events = Events(site, client, options.seed, forwards=side == "defaults")
+        with client, contextlib.suppress(EOFError, BrokenPipeError):
+            client.check()
+            failures, answers = client.take_results()
+            assert not failures, f"the clients fail before the first event: {failures[:EXAMPLES]}"
+            pipe.send(Outcome("start", answers=answers))
+            while True:
+                outcome = events.play(pipe.recv())
+                if options.logs:
+                    save_logs(lab.folder, options.logs / side)
+                    with open(options.logs / side / "failures.log", "a") as log:
+                        log.writelines(f"{outcome.event}: {f.service}, {f.kind}: {f.details}\n" for f in outcome.failures)
+                pipe.send(outcome)
+
+
+@contextlib.contextmanager
+def started(side: str, folder: str, options: argparse.Namespace) -> typing.Iterator[Pipe]:
+    context = multiprocessing.get_context("spawn")
+    ours, theirs = context.Pipe()
+    process = context.Process(target=run_side, args=(side, folder, options, theirs), name=side)
+    process.start()
+    theirs.close()
+    try:
+        yield ours
+    finally:
+        ours.close()
+        process.join()
+
+
+def schedule(options: argparse.Namespace) -> typing.Iterable[str]:
+    """Shuffles the events like a deck of cards, so that a run plays each of them."""
+    deck, end = [*collections.Counter(Events.WEIGHTS).elements()], time.monotonic() + 60 * options.minutes
+    shuffler = random.Random(options.seed)
+    shuffled = itertools.chain.from_iterable(shuffler.sample(deck, len(deck)) for _ in itertools.count())
+    return options.events or itertools.takewhile(lambda _: time.monotonic() < end, shuffled)
+
+
+def summary(outcome: Outcome) -> str:
+    counts = collections.Counter(failure.harm.name.lower() for failure in outcome.failures if not failure.pod_has_ended)
+    counts.update(f"{failure.harm.name.lower()} with their Pod" for failure in outcome.failures if failure.pod_has_ended)
+    return ", ".join([f"{outcome.answers:,} answers", *(f"{count} {text}" for text, count in counts.items())])
+
+
+def report(heading: str, defaults: Outcome, control: Outcome) -> int:
+    """Prints the faults of one event, and returns their number."""
+    say(f"{heading}: defaults: {summary(defaults)}; control: {summary(control)}")
+    groups = collections.defaultdict(list)
+    for reason, failure in faults(defaults, control):
+        groups[f"{failure.kind} clients of '{failure.service}' {failure.harm.name.lower().replace('_', ' ')} {reason}"].append(failure)
+    for text, failures in groups.items():
+        print(f"FAULT: {heading}: {text} ({len(failures)})", *(f.details for f in failures[:EXAMPLES]), sep="\n    ", flush=True)
+    return sum(map(len, groups.values()))
+
+
+def main() -> int:
+    options = parse_options()
+    os.environ.update(STEELLB=options.steellb, OPTIMIZED_PEERS="")
+    if reason := runtime.missing() or runtime.fetch(["kube", "kubectl"]):
+        print(f"skipped: {reason}")
+        return common.SKIPPED
+    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    say(f"seed {options.seed}")
+    played: collections.Counter[str] = collections.Counter()
+    count = 0
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        clients_products.pack(pathlib.Path(folder), [], options.image)
+        ours = pathlib.Path(folder, images.OURS)
+        images.pack(ours, clients_products.OUR_IMAGE, {"steellb": options.steellb}, base=ours)
+        pipes = [stack.enter_context(started(side, folder, options)) for side in SIDES]
+        report("start", *(pipe.recv() for pipe in pipes))
+        for number, name in enumerate(schedule(options), 1):
+            for pipe in pipes:
+                pipe.send(name)
+            count += report(f"seed {options.seed}, event {number} ({name})", *(pipe.recv() for pipe in pipes))
+            played[name] += 1
+    print("Events: " + ", ".join(f"{name} ({times})" for name, times in played.most_common()) + ".")
+    print(f"Seed {options.seed}: {count} faults in {played.total()} events.")
+    return int(count > 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
