@@ -7,7 +7,6 @@ import itertools
 import os
 import selectors
 import socket
-import struct
 import threading
 import time
 import typing
@@ -20,7 +19,7 @@ TICK_S = 0.05
 HANG_S = 10
 KINDS = ("busy", "idle", "receiving", REUSING)
 PAUSES_S = {"busy": 0.5, REUSING: 0.3}  # between an answer and the next request
-FIRST_REUSED_PORT = 20000
+REUSED_PORTS = range(10000, 32000)  # below those that the kernel picks
 KEEPALIVE = {socket.TCP_KEEPIDLE: 3, socket.TCP_KEEPINTVL: 3, socket.TCP_KEEPCNT: 100}
 NO_ROUTE = (errno.ENETUNREACH, errno.EHOSTUNREACH)
 PORT_IS_TAKEN = (errno.EADDRINUSE, errno.EADDRNOTAVAIL)
@@ -55,9 +54,9 @@ class Client:
         """`services` has titles by IP. Each of them gets `count` clients of each kind."""
         self.namespace, self.selector, self.lock = namespace, selectors.DefaultSelector(), threading.Lock()
         self.stop, self.thread, self.serial = threading.Event(), threading.Thread(target=self._run), itertools.count()
-        self.slots = [Slot(title, ip, kind, (source, FIRST_REUSED_PORT + i if kind == REUSING else 0))
-                      for i, (((ip, title), kind, _), source)
-                      in enumerate(zip(itertools.product(services.items(), KINDS, range(count)), itertools.cycle(sources)))]
+        self.ports, addresses = itertools.cycle(REUSED_PORTS), itertools.cycle(sources)
+        self.slots = [Slot(title, ip, kind, (next(addresses), next(self.ports) if kind == REUSING else 0))
+                      for ip, title in services.items() for kind in KINDS for _ in range(count)]
         self.unproven: dict[Slot, float] = {}  # the deadlines of a check
         self.ended: set[str] = set()  # Pods that the current event has ended
         self.failures: list[Failure] = []
@@ -118,8 +117,8 @@ class Client:
                    f"Pod {slot.pod or 'unknown'}, age {time.monotonic() - slot.opened:.1f} s, request {slot.requests}: {error}")
         self.failures.append(Failure(slot.service, slot.kind, harm, slot.flow, has_ended, details))
         self.unproven.pop(slot, None)
-        if slot.stream:  # retransmissions of a closed socket would keep the port
-            slot.stream.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        if slot.kind == REUSING:  # the nodes remember a broken connection, which would fail this port in later events, too
+            slot.source = slot.source[0], next(self.ports)
         self._close(slot)
 
     def _connect(self, slot: Slot, now: float) -> None:

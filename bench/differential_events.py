@@ -52,8 +52,8 @@ class Events(endurance_events.Events):
         return self.outcome
 
     def _steellb(self, *arguments: str) -> str:
-        """Returns the output, whatever the exit status is."""
-        return self.cluster.lab.run("plane", "sh", "-c", 'kubectl steellb "$@" || true', "sh", *arguments)
+        """Returns the output, which ends with the exit status."""
+        return self.cluster.lab.run("plane", "sh", "-c", 'kubectl steellb "$@"; echo "exit status $?"', "sh", *arguments).strip()
 
     def _until_forwarding(self) -> None:
         wait(lambda: ("connection forwarding: active" in self._steellb("status")) == self.forwards,
@@ -162,6 +162,9 @@ class Events(endurance_events.Events):
     def _rebooting(self) -> typing.Iterator[str]:
         """Evicts the Pods of the spare node. The block prepares that node for the power-off."""
         lab, node = self.cluster.lab, self.spare
+        for other in sorted(set(self.withdrawn) - {node}):  # maintenance is for one node at a time
+            self._set_withdrawn(other, self.withdrawn.pop(other), returns=True)
+            time.sleep(PROXY_S + SETTLE_S)
         if self.is_scaled_up:
             self.scale(node)
         if self.vm.node == node:
@@ -183,8 +186,13 @@ class Events(endurance_events.Events):
 
     def drain_and_reboot(self, _node: str) -> None:
         """The node loses its power without a shutdown."""
+        def is_drained() -> bool:
+            output = self._steellb("drain", node, *(["--wait", "--timeout=90s"] if self.forwards else []))
+            say(output)
+            return output.endswith("exit status 0") or not self.forwards
+
         with self._rebooting() as node:
-            say(self._steellb("drain", node, *(["--wait", "--timeout=90s"] if self.forwards else [])).strip().split("\n")[-1])
+            wait(is_drained, "the node can be switched off")
             wait(lambda: node not in self.site.next_hops(self.site.network.bgp[0]), "the router avoids the node")
         if self.withdrawn.get(node) != "drain":
             self._set_withdrawn(node, "drain", returns=True)
