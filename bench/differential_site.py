@@ -42,6 +42,7 @@ class Site:
                    *(f"addr add {ip}{network.length} dev eth0" for ip in (self.gateways[0], *local)))
         for node in cluster.nodes:
             self.configure(node)
+        self.hops = {node: self.net.link_local(node, "eth0") for node in cluster.nodes} if is_ipv6 else network.node_ips
         self.balanced, *layer2 = (ips[0] for ips in network.spare.values())
         self.vm_ips = [*layer2, network.bgp[0][:-1] + "3"]
         network.ip("user", f"route add {self.vm_ips[-1]} via {network.router}")
@@ -75,7 +76,7 @@ class Site:
     def next_hops(self, ip: str) -> set[str]:
         routes = json.loads(self.net.run("router", "ip", "-j", "-6" if self.network.is_ipv6 else "-4", "route", "show", ip))
         gateways = {hop.get("gateway") for route in routes for hop in route.get("nexthops", [route])}
-        return {node for node, address in self.network.node_ips.items() if address in gateways}
+        return {node for node, address in self.hops.items() if address in gateways}
 
     # --- virtual machines ---
 
