@@ -131,8 +131,9 @@ class Events(endurance_events.Events):
         time.sleep(SETTLE_S)
         self.client.check()
         self.client.ended.add(old.name)
-        site.stop_vm(old)
+        site.net.stop(old.server, signal.SIGKILL)  # the kernel closes its connections
         site.remove_pod(old)
+        site.stop_vm(old)
         site.publish(self.vm)
 
     # --- nodes ---

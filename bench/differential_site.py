@@ -5,6 +5,7 @@ import ipaddress
 import itertools
 import json
 import re
+import signal
 import subprocess
 
 from clients_cluster import Cluster, service_name, wait
@@ -126,8 +127,7 @@ class Site:
         self._delete_namespace(vm.pod)
 
     def stop_vm(self, vm: Vm) -> None:
-        vm.server.kill()
-        self.net.stop(vm.server)
+        self.net.stop(vm.server, signal.SIGKILL)
         self._delete_namespace(vm.name)
 
     def publish(self, ready: Vm, terminating: Vm | None = None, is_serving: bool = False) -> None:
