@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Control groups below which the kubelets make those of their Pods, in version 1 or 2."""
+import contextlib
+import fnmatch
 import os
 import pathlib
 
@@ -53,9 +55,14 @@ def make(name):
 
 
 def processes(name, below):
-    """Ids of the processes in a group called `below`, somewhere in `name`."""
-    return {int(pid) for top in hierarchies() for file in (top / name).glob(f"**/{below}/**/cgroup.procs")
-            for pid in file.read_text().split()}
+    """Ids of the processes in a group called `below`, somewhere in `name`. `below` may have wildcards."""
+    found = set()
+    for top in hierarchies():
+        for folder, _, _ in os.walk(top / name):
+            if fnmatch.filter(pathlib.Path(folder).relative_to(top / name).parts, below):
+                with contextlib.suppress(OSError):  # the group of a container that has just ended
+                    found.update(map(int, pathlib.Path(folder, "cgroup.procs").read_text().split()))
+    return found
 
 
 def remove(name):
