@@ -36,8 +36,9 @@ struct orphan_flows {
     struct speaker *sp;
     struct closed_flows *sweeps;
     struct gone_pods *gone;
-    struct map held; /* struct ip_key -> struct held_ip, owned */
-    struct held_paths orphans;
+    struct map held;            /* struct ip_key -> struct held_ip, owned */
+    struct held_paths moved;    /* for the next sweep, with all ports */
+    struct held_paths orphans;  /* of the last one */
     struct ip_list served_here; /* by the Service whose EndpointSlice is changing */
     struct timer tick;          /* runs while there are suspects */
     unsigned ticks;
@@ -97,7 +98,7 @@ static bool watch_ip(struct orphan_flows *o, struct held_ip *h)
     if (has_orphan || (has_suspect && o->ticks % RELIST_TICKS == 0))
         closed_flows_add(o->sweeps, &h->ip, 1);
     if (has_orphan)
-        closed_flows_hurry(o->sweeps);
+        closed_flows_hurry(o->sweeps, true);
     return has_suspect;
 }
 
@@ -181,14 +182,24 @@ void orphan_flows_before_slice(struct orphan_flows *o, const struct speaker_serv
     o->served_here = TAKE_STRUCT(census.serving_here);
 }
 
+struct lost_pod {
+    struct orphan_flows *o;
+    struct ip ip;
+    bool has_moved;
+};
+
 static void sweep_now(void *arg, struct ip ip)
 {
-    struct orphan_flows *o = arg;
+    const struct lost_pod *pod = arg;
+    struct orphan_flows *o = pod->o;
 
-    if (!ip_list_has(relay_addresses(announcer_relay(o->sp->announcer)), ip))
+    if (ip.family != pod->ip.family ||
+        !ip_list_has(relay_addresses(announcer_relay(o->sp->announcer)), ip))
         return;
+    if (pod->has_moved)
+        held_paths_add(&o->moved, (struct held_path){{.ip = ip}, {.ip = pod->ip}, HELD_CLIENT});
     closed_flows_add(o->sweeps, &ip, 1);
-    closed_flows_hurry(o->sweeps);
+    closed_flows_hurry(o->sweeps, pod->has_moved);
 }
 
 /* If a Pod's IP moves, a single packet through this node makes the client reset the connection. So
@@ -196,16 +207,18 @@ static void sweep_now(void *arg, struct ip ip)
 void orphan_flows_after_slice(struct orphan_flows *o, const struct speaker_service *s)
 {
     CLEANUP(pod_census_done) struct pod_census census = {0};
-    bool has_lost = false;
 
     if (o == NULL || o->served_here.count == 0)
         return;
     census = census_of(o->sp, s);
-    for (size_t i = 0; i < o->served_here.count; i++)
-        has_lost |= !ip_list_has(&census.serving_here, o->served_here.items[i]);
+    for (size_t i = 0; i < o->served_here.count; i++) {
+        const struct ip ip = o->served_here.items[i];
+        struct lost_pod pod = {o, ip, ip_list_has(&census.serving_elsewhere, ip)};
+
+        if (!ip_list_has(&census.serving_here, ip))
+            service_record_each_address(s->record, sweep_now, &pod);
+    }
     ip_list_done(&o->served_here);
-    if (has_lost)
-        service_record_each_address(s->record, sweep_now, o);
 }
 
 static void note_if_new(void *arg, struct ip ip)
@@ -242,17 +255,19 @@ static void on_prepare(void *arg, struct held_request *q)
     while (q->link_count < HELD_LINKS_MAX && (l = relay_link_at(relay, q->link_count)) != NULL)
         q->links[q->link_count++] = l->ifindex;
     held_paths_done(&o->orphans);
+    o->orphans = TAKE_STRUCT(o->moved);
     MAP_EACH (&o->held, e) {
         const struct held_ip *h = e->value;
 
         for (const struct held_pod *p = h->pods; p < h->pods + h->count; p++) {
-            if (!p->is_due || !is_orphan(o, p) || o->sp->is_leaving)
-                continue;
-            held_paths_add(&o->orphans, p->path);
-            log_info("releasing the connections to a Pod that is gone", F_S("op", "forwarding"),
-                     F_S("ip", ip_format(h->ip).s), F_S("endpoint", ip_format(p->path.pod.ip).s));
+            if (p->is_due && is_orphan(o, p) && !o->sp->is_leaving)
+                held_paths_add(&o->orphans, p->path);
         }
     }
+    for (size_t i = 0; i < o->orphans.count; i++)
+        log_info("releasing the connections to a Pod that is gone", F_S("op", "forwarding"),
+                 F_S("ip", ip_format(o->orphans.items[i].service.ip).s),
+                 F_S("endpoint", ip_format(o->orphans.items[i].pod.ip).s));
     q->orphans = o->orphans.items;
     q->orphan_count = o->orphans.count;
 }
@@ -328,6 +343,7 @@ struct orphan_flows *orphan_flows_free(struct orphan_flows *o)
         free(e->value);
     map_done(&o->held);
     held_paths_done(&o->orphans);
+    held_paths_done(&o->moved);
     ip_list_done(&o->served_here);
     free(o);
     return NULL;

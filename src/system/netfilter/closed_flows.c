@@ -36,7 +36,7 @@ static void on_reply(void *arg, int result, struct rd rest)
                         : rest_ns < REST_MAX_NS ? rest_ns
                                                 : REST_MAX_NS);
     if (c->is_hurried)
-        closed_flows_hurry(c);
+        closed_flows_hurry(c, false);
     if (result == 0 && c->watcher.listed != NULL)
         tell_watcher(c, rest);
     ip_list_done(&c->swept);
@@ -60,7 +60,7 @@ static void sweep(void *arg)
         c->watcher.prepare(c->watcher.arg, &q);
     held_request_write(&w, &q);
     c->began = mono_now();
-    c->is_hurried = false;
+    c->is_hurried = c->do_clients_wait = false;
     rules_channel_ask(rules_process_channel(RULES_CLOSED), &w, on_reply, c);
 }
 
@@ -76,10 +76,11 @@ void closed_flows_add(struct closed_flows *c, const struct ip *ips, size_t count
         timer_in(&c->pause, DELAY_NS);
 }
 
-void closed_flows_hurry(struct closed_flows *c)
+void closed_flows_hurry(struct closed_flows *c, bool do_clients_wait)
 {
     c->is_hurried = true;
-    timer_at(&c->pause, mono_is_set(c->ready_at) ? c->ready_at : mono_now());
+    c->do_clients_wait |= do_clients_wait;
+    timer_at(&c->pause, mono_is_set(c->ready_at) && !c->do_clients_wait ? c->ready_at : mono_now());
 }
 
 void closed_flows_flush(struct closed_flows *c, struct mono end)

@@ -28,7 +28,7 @@ struct closed_flows {
     struct timer pause;
     struct mono began;    /* that sweep; unset: there is none */
     struct mono ready_at; /* the earliest start of a hurried one */
-    bool is_hurried;
+    bool is_hurried, do_clients_wait;
     struct held_watcher watcher; /* zeros: none */
 };
 
@@ -37,7 +37,7 @@ void closed_flows_done(struct closed_flows *c);
 
 /* The first of two sweeps follows in about a second. */
 void closed_flows_add(struct closed_flows *c, const struct ip *ips, size_t count);
-/* Starts it as soon as possible. */
-void closed_flows_hurry(struct closed_flows *c);
+/* Starts it after a short rest. If clients wait for it, it follows the previous one at once. */
+void closed_flows_hurry(struct closed_flows *c, bool do_clients_wait);
 /* Starts it now, and blocks until it has ended, but not beyond `end`. */
 void closed_flows_flush(struct closed_flows *c, struct mono end);

@@ -65,9 +65,11 @@ static bool read_path(const struct sweep *s, const struct nlmsghdr *entry, struc
 static bool is_orphan_path(const struct sweep *s, const struct held_path *p)
 {
     const struct held_request *q = s->request;
+    const struct held_path any = {{.ip = p->service.ip}, {.ip = p->pod.ip}, p->source};
 
     return q->orphan_count > 0 &&
-           bsearch(p, q->orphans, q->orphan_count, sizeof(*p), held_path_cmp) != NULL;
+           (bsearch(p, q->orphans, q->orphan_count, sizeof(*p), held_path_cmp) != NULL ||
+            bsearch(&any, q->orphans, q->orphan_count, sizeof(*p), held_path_cmp) != NULL);
 }
 
 static bool is_orphan(void *arg, const struct nlmsghdr *entry)

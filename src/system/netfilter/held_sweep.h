@@ -13,7 +13,7 @@ enum { HELD_LINKS_MAX = 32, HELD_PATHS_MAX = 20000 };
 struct held_request {
     struct ip *ips;
     size_t ip_count;
-    struct held_path *orphans; /* their connections are deleted */
+    struct held_path *orphans; /* their connections are deleted; two ports of 0 match all */
     size_t orphan_count;
     uint32_t links[HELD_LINKS_MAX]; /* the ifindexes on which outside clients arrive */
     size_t link_count;
