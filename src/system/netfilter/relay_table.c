@@ -114,12 +114,33 @@ static void put_known(struct nft_batch *b, const struct relay_table *t)
     nft_go(b, NFT_GOTO, RELAY_TELL_CHAIN);
 }
 
-/* Runs after connection tracking and before destination NAT. */
+/* Runs after connection tracking and before destination NAT. Every packet of the node passes these
+ * rules, so they use only expressions that the kernel evaluates inline: a comparison by order, or
+ * a verdict for the common case, would each cost a percent of the throughput. */
 static void put_arriving(struct nft_batch *b, const struct relay_table *t)
 {
     const bool is_v4 = t->family == IP_V4;
+    const uint32_t high_ttl_bits = 0xe0;
 
-    /* Ordinary TCP traffic sees only this rule. */
+    _Static_assert(RELAY_TTL_MAX < 0x20, "a peer's packet has none of these bits");
+    nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_NETWORK_HEADER, is_v4 ? 8 : 4, sizeof(uint32_t));
+    nft_bitwise(b, htonl(is_v4 ? high_ttl_bits << 24 : high_ttl_bits), 0);
+    nft_if_equal(b, &(uint32_t){0}, sizeof(uint32_t));
+    nft_go(b, NFT_GOTO, "inspect");
+
+    nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT | NF_CT_STATE_BIT(IP_CT_NEW));
+    nft_go(b, NFT_GOTO, "inspect");
+
+    if (has_udp(t)) {
+        nft_if_protocol(b, IPPROTO_UDP);
+        nft_go(b, NFT_GOTO, "inspect");
+    }
+}
+
+static void put_inspect(struct nft_batch *b, const struct relay_table *t)
+{
+    const bool is_v4 = t->family == IP_V4;
+
     nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
     relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
     if (has_udp(t)) {
@@ -605,6 +626,8 @@ static void fill(struct nft_batch *b, const void *arg)
         nft_add_chain(b, "udp_known");
         put_known(b, t);
     }
+    nft_add_chain(b, "inspect");
+    put_inspect(b, t);
     nft_add_base_chain(b, "arriving", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_MANGLE - 5);
     put_arriving(b, t);
     if (relay_has_balancing(t)) {
