@@ -19,7 +19,8 @@ from lab.programs import ROOT
 from source import CACHE
 
 VERSIONS = {"1023b5d": "0.1.0", "e0c7c35": "0.1.0", "cdf94ec0": "0.1.0", "50a9457": "0.2.0-dev.20261227065552.g50a9457",
-            "a522f3e0": "0.2.0-dev.20261228095233.ga522f3e", "5d5c8abd": "0.2.0-dev.20261230101015.g5d5c8ab"}
+            "a522f3e0": "0.2.0-dev.20261228095233.ga522f3e", "5d5c8abd": "0.2.0-dev.20261230101015.g5d5c8ab",
+            "6248495e": "0.2.0-dev.20261231083437.g6248495"}
 COMMITS = tuple(VERSIONS)
 KEPT = CACHE / "releases"
 
