@@ -197,7 +197,7 @@ void relay_link_end_round(struct relay_link *l, struct mono now, int result, str
     l->is_running = false;
     relay_reply_read(&l->round, reply);
     if (m->drops_copies && !dropped_copies)
-        log_warn("the fq qdisc may drop forwarded packets; use fq_codel, or Linux 5.16 or later "
+        log_warn("the fq qdisc may drop forwarded packets; use fq_codel, or Linux 5.19 or later "
                  "with the module nft_fwd_netdev",
                  F_S("op", "forwarding"), F_S("interface", l->name));
     if (result < 0 && l->error == 0)

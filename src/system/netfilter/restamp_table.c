@@ -6,10 +6,12 @@
 
 #include <netinet/in.h> /* before the kernel's headers */
 
+#include <errno.h>
 #include <linux/if_ether.h>
 #include <linux/netfilter.h>
 #include <linux/rtnetlink.h>
 #include <string.h>
+#include <sys/utsname.h>
 
 #define CHAIN "leaving"
 
@@ -74,11 +76,22 @@ static bool has_chain(struct mnl_socket *nl, const char *table)
     return nft_query(nl, &b, NULL, NULL) == 0;
 }
 
+/* "fwd" on the egress hook pushes the Ethernet header twice there, which can crash the kernel. */
+static bool has_faulty_kernel(void)
+{
+    struct utsname host = {0};
+
+    (void)uname(&host); /* cannot fail */
+    return strncmp(host.release, "5.17.", 5) == 0 || strncmp(host.release, "5.18.", 5) == 0;
+}
+
 int restamp_table_update(struct mnl_socket *nl, const char *table, const char *interface)
 {
     const bool is_needed = host_uses_fq();
 
     if (is_needed == has_chain(nl, table))
         return 0;
+    if (is_needed && has_faulty_kernel())
+        return -EOPNOTSUPP;
     return nft_replace_unowned_table(nl, table, NFPROTO_NETDEV, is_needed ? fill : NULL, interface);
 }
