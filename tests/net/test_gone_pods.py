@@ -7,12 +7,13 @@ import time
 import pytest
 
 from lab import lan, netns
-from lab.folder import PATIENCE, endpoints
+from lab.folder import PATIENCE, endpoints, node
 from lab.forwarding import VIPS, Site, broken, readable
 from lab.netns import InNamespace, until
 from lab.spread import Spread, drop, entries, pass_again
 
 NODES = ("oak", "elm", "fir")
+EXCLUDED = {"node.kubernetes.io/exclude-from-external-load-balancers": ""}
 READY, UNREADY = {"ready": True}, {"ready": False, "serving": False}
 TERMINATING = {**UNREADY, "terminating": True}
 
@@ -125,23 +126,42 @@ def test_a_pod_that_lives_keeps_its_connections(site, how):
         time.sleep(0.5)
 
 
-def test_a_pod_on_another_node_is_gone_only_while_that_node_lives(net):
+@pytest.fixture
+def spread(net):
     if reason := netns.missing(("ip", "nft")):
         pytest.skip(reason)
-    with Spread(net, NODES, ["fir"]) as site:
-        site.start()
-        site.until_active()
-        connections = site.open_through("oak", 2)
-        site.steer("elm")
-        assert broken(connections) == 0
-        site.pod_nodes = ["elm"]
-        site.put_endpoints()
-        site.add_proxy("elm")
-        drop(site, "fir", "", "prerouting")
-        until(lambda: not all(m["alive"] for m in site.whole_status("oak")["members"]), 2 * PATIENCE, "the loss of fir", step=0.2)
-        time.sleep(10)
-        assert entries(site, "oak") == len(connections)
-        pass_again(site, "fir")
-        assert broken(connections) == 0
-        net.run("fir", "ip", "link", "del", "veth0")
-        all_are_reset(connections)
+    with Spread(net, NODES, ["fir"]) as made:
+        yield made
+
+
+def move_and_replace_pod(site, excluded):
+    """Returns connections that have entered through oak, and whose Pod on fir has left the Service."""
+    site.api.put("nodes", *(node(name, labels=EXCLUDED) for name in excluded))
+    site.start()
+    site.until_active()
+    connections = site.open_through("oak", 2)
+    site.steer("elm")
+    assert broken(connections) == 0
+    site.pod_nodes = ["elm"]
+    site.put_endpoints()
+    site.add_proxy("elm")
+    return connections
+
+
+def test_a_pod_on_another_node_is_gone_only_while_that_node_lives(spread):
+    site, connections = spread, move_and_replace_pod(spread, ["oak"])
+    drop(site, "fir", "", "prerouting")
+    until(lambda: not all(m["alive"] for m in site.whole_status("oak")["members"]), 2 * PATIENCE, "the loss of fir", step=0.2)
+    time.sleep(10)
+    assert entries(site, "oak") == len(connections)
+    pass_again(site, "fir")
+    assert broken(connections) == 0
+    site.net.run("fir", "ip", "link", "del", "veth0")
+    all_are_reset(connections)
+
+
+def test_the_announcing_node_keeps_the_connections_to_a_pod_that_a_policy_hides(spread):
+    connections = move_and_replace_pod(spread, ["elm", "fir"])
+    drop(spread, "pod-fir", "tcp flags syn")
+    time.sleep(14)
+    assert broken(connections) == 0

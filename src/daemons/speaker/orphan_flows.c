@@ -138,6 +138,12 @@ static struct pod_census census_of(const struct speaker *sp, const struct speake
                            s->record->is_local);
 }
 
+static bool is_announced(const struct speaker *sp, const struct speaker_service *s)
+{
+    return service_announced_by(&sp->services, s, ANNOUNCE_LAYER2) != NULL ||
+           service_announced_by(&sp->services, s, ANNOUNCE_BGP) != NULL;
+}
+
 struct lookup {
     struct orphan_flows *o;
     const struct speaker_service *s;
@@ -160,6 +166,10 @@ static void look_up_fates(void *arg, struct ip ip)
         if (!has_tcp_port(service, p->path.service)) /* another Service shares the IP */
             continue;
         p->fate = pod_fate_of(&census, &p->path);
+        /* A NetworkPolicy can hide a live Pod on another node. While the clients may arrive here,
+         * forwarding is not what keeps them waiting. */
+        if (p->fate == POD_LEFT_ANYWHERE && is_announced(l->o->sp, l->s))
+            p->fate = POD_PRESENT;
         if (p->fate != POD_PRESENT && !timer_is_pending(&l->o->tick))
             timer_in(&l->o->tick, 0);
     }
