@@ -27,6 +27,8 @@ void bgp_fsm_note_refusal(struct bgp_fsm *f, struct mono now, enum bgp_side c,
         return;
     if (e != NULL && bgp_offer_is_refusal(e))
         bgp_offer_on_refusal(&f->offer, conn->is_plain);
+    else if (e != NULL && e->code == BGP_ERR_OPEN) /* such as a wrong AS number */
+        f->offer.has_heard_peer = false;
     else if (e == NULL && (may_guess || conn->is_plain))
         bgp_offer_on_close(&f->offer, now, conn->is_plain);
 }
