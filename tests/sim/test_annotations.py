@@ -15,6 +15,8 @@ NOT_IN_STEPS = {
     "steellb.io/prefix-from": "the pools p2 and p3 always have it",
     "steellb.io/from-nodes": "the pool p5 always has it",
     "chart.steellb.io/objects": "the notice u0 always has it",
+    "chart.steellb.io/proposed": "it has the same objects as the notice, on the check that precedes it",
+    "chart.steellb.io/entry": "Helm writes it; the unit test config/config_upgrade tries every partial upgrade",
     "steellb.io/allow-host-ports": "no Service of the simulation has a reserved port",
     "steellb.io/instead-of": "speakers write it",
     "steellb.io/interfaces": "speakers write it",
