@@ -173,7 +173,8 @@ static void test_many(void **state)
 
             peering_put(w->b.peering, &many[i], &ad, 1, false);
         }
-        assert_string_equal(bench_heard(&w->b), weight == 1 ? "198.18.0.2 +1000" : "");
+        assert_string_equal(bench_heard(&w->b),
+                            weight == 1 ? "198.18.0.2 +805; 198.18.0.2 +195" : "");
     }
     for (size_t i = 0; i < MANY; i += 2)
         peering_drop(w->b.peering, &many[i]);
