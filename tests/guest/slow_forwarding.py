@@ -52,4 +52,4 @@ def test_connections_survive_with_the_fq_qdisc(net):
         assert broken(connections, 10000) == 0
         stamps.close()
         net.run("elm", "tc", "qdisc", "del", "dev", "eth0", "root")
-        until(lambda: broken(connections) == 0 and "netdev" not in net.run("elm", "nft", "list", "tables"), 60, "the table's removal", step=1)
+        until(lambda: broken(connections) == 0 and "netdev" not in net.run("elm", "nft", "list", "tables"), 60, "its removal", step=1)

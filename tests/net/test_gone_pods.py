@@ -8,7 +8,7 @@ import pytest
 
 from lab import lan, netns
 from lab.folder import PATIENCE, endpoints, node
-from lab.forwarding import VIPS, Site, broken, readable
+from lab.forwarding import Site, broken, readable
 from lab.netns import InNamespace, until
 from lab.spread import Spread, drop, entries, pass_again
 
