@@ -112,18 +112,19 @@ def fill_accept_queue(site):
             site.stack.enter_context(socket.create_connection((site.pods["oak"][0], 8080), 0.3))
 
 
-@pytest.mark.parametrize("how", ["terminating", "overloaded", "behind a firewall"])
+@pytest.mark.parametrize("how", ["terminating", "overloaded", "behind a firewall", "open only to its clients"])
 def test_a_pod_that_lives_keeps_its_connections(site, how):
     connections = site.open_through("oak", 3)
     if how == "overloaded":
         fill_accept_queue(site)
     else:
-        drop(site, "pod-oak", "tcp flags syn" if how == "terminating" else "tcp dport != 8080")
+        drop(site, "pod-oak", {"terminating": "tcp flags syn", "behind a firewall": "tcp dport != 8080"}.get(how) or
+             f"ip saddr {lan.CLIENT4} accept; ip6 saddr {lan.CLIENT6} accept; meta l4proto tcp")
     site.steer("elm")
     site.place(("elm", site.pods["elm"], READY), *([("oak", site.pods["oak"], TERMINATING)] if how == "terminating" else []))
-    for _ in range(10):
+    for _ in range(2):
+        time.sleep(4)
         assert broken(connections) == 0
-        time.sleep(0.5)
 
 
 @pytest.fixture
@@ -163,5 +164,13 @@ def test_a_pod_on_another_node_is_gone_only_while_that_node_lives(spread):
 def test_the_announcing_node_keeps_the_connections_to_a_pod_that_a_policy_hides(spread):
     connections = move_and_replace_pod(spread, ["elm", "fir"])
     drop(spread, "pod-fir", "tcp flags syn")
+    time.sleep(14)
+    assert broken(connections) == 0
+
+
+def test_a_pod_that_a_policy_hides_keeps_its_forwarded_connections(spread):
+    drop(spread, "fir", "ct state established accept; tcp dport != 8080", "forward")
+    connections = move_and_replace_pod(spread, ["oak"])
+    drop(spread, "fir", "ct state new", "forward")
     time.sleep(14)
     assert broken(connections) == 0

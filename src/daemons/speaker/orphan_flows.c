@@ -16,6 +16,7 @@
 #define TICK_NS (250 * NS_PER_MS)
 
 enum { RELIST_TICKS = 120 }; /* probing ends when a Pod's connections have closed */
+enum { RETRY_TICKS = 20 };   /* a client's packet can make a Pod seem alive */
 
 struct held_pod {
     struct held_path path;
@@ -84,7 +85,7 @@ static bool is_orphan(const struct orphan_flows *o, const struct held_pod *p)
 /* Returns whether the IP has a suspect. */
 static bool watch_ip(struct orphan_flows *o, struct held_ip *h)
 {
-    bool has_suspect = false, has_orphan = false;
+    bool has_suspect = false, has_orphan = false, has_spared = false;
 
     for (struct held_pod *p = h->pods; p < h->pods + h->count; p++) {
         const bool was_due = p->is_due;
@@ -92,10 +93,15 @@ static bool watch_ip(struct orphan_flows *o, struct held_ip *h)
         if (may_probe(o, p->fate))
             gone_pods_probe(o->gone, p->path.pod.ip, p->path.pod.port);
         p->is_due = is_orphan(o, p);
+        if (p->is_due && !was_due)
+            log_info("a Pod seems to be gone, so its connections are released unless they work",
+                     F_S("op", "forwarding"), F_S("ip", ip_format(h->ip).s),
+                     F_S("endpoint", ip_format(p->path.pod.ip).s));
         has_orphan |= p->is_due && !was_due;
+        has_spared |= p->is_due && was_due;
         has_suspect |= p->fate != POD_PRESENT;
     }
-    if (has_orphan || (has_suspect && o->ticks % RELIST_TICKS == 0))
+    if (has_orphan || (has_suspect && o->ticks % (has_spared ? RETRY_TICKS : RELIST_TICKS) == 0))
         closed_flows_add(o->sweeps, &h->ip, 1);
     if (has_orphan)
         closed_flows_hurry(o->sweeps, true);
@@ -270,14 +276,14 @@ static void on_prepare(void *arg, struct held_request *q)
         const struct held_ip *h = e->value;
 
         for (const struct held_pod *p = h->pods; p < h->pods + h->count; p++) {
+            struct held_path path = p->path;
+
+            if (p->fate == POD_MOVED)
+                path.service.port = path.pod.port = 0;
             if (p->is_due && is_orphan(o, p) && !o->sp->is_leaving)
-                held_paths_add(&o->orphans, p->path);
+                held_paths_add(&o->orphans, path);
         }
     }
-    for (size_t i = 0; i < o->orphans.count; i++)
-        log_info("releasing the connections to a Pod that is gone", F_S("op", "forwarding"),
-                 F_S("ip", ip_format(o->orphans.items[i].service.ip).s),
-                 F_S("endpoint", ip_format(o->orphans.items[i].pod.ip).s));
     q->orphans = o->orphans.items;
     q->orphan_count = o->orphans.count;
 }

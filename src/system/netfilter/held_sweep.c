@@ -4,6 +4,7 @@
 #include "base/fd.h"
 #include "base/map.h"
 #include "net/routes.h"
+#include "netfilter/challenge.h"
 #include "netfilter/conntrack.h"
 #include "netfilter/relay_round.h"
 #include "netfilter/tcp_entry_wire.h"
@@ -12,6 +13,7 @@
 #include <stdlib.h>
 
 enum { PATH_BYTES_MAX = 2 * (16 + 2) + 2 };
+enum { SAMPLES = 4 }; /* connections of one path that are challenged */
 
 struct sweep {
     const struct held_request *request;
@@ -130,6 +132,62 @@ static void on_entry(void *arg, const struct nlmsghdr *entry)
         remember(s->deleted, &e);
 }
 
+/* --- Pods that only hide --- */
+
+struct sampling {
+    const struct sweep *sweep;
+    uint8_t *counts; /* for each orphan */
+    struct challenge *all;
+    size_t *orphans; /* for each challenge */
+    size_t count;
+};
+
+static void sample(void *arg, const struct nlmsghdr *entry)
+{
+    struct sampling *s = arg;
+    const struct held_request *q = s->sweep->request;
+    const struct held_path *found;
+    struct held_path p;
+    struct tcp_entry e;
+
+    if (!read_path(s->sweep, entry, &e, &p) || !challenge_suits(&e))
+        return;
+    found = bsearch(&p, q->orphans, q->orphan_count, sizeof(p), held_path_cmp);
+    if (found == NULL || s->counts[found - q->orphans] == SAMPLES)
+        return;
+    s->counts[found - q->orphans]++;
+    s->orphans[s->count] = (size_t)(found - q->orphans);
+    s->all[s->count++].entry = e;
+}
+
+/* Removes the orphans whose Pod answers. A moved Pod must not be asked, because its reply would
+ * pass another node and end the connection. */
+static int spare_live_pods(const struct sweep *sweep, struct held_request *q)
+{
+    struct arena *a = sweep->arena;
+    bool *is_alive = arena_calloc(a, q->orphan_count, sizeof(*is_alive)), has_silent = false;
+    struct sampling s = {.sweep = sweep, .counts = arena_calloc(a, q->orphan_count, 1)};
+    size_t kept = 0;
+    int r;
+
+    for (size_t i = 0; i < q->orphan_count; i++)
+        has_silent |= q->orphans[i].pod.port != 0;
+    if (!has_silent)
+        return 0;
+    s.all = arena_calloc(a, SAMPLES * q->orphan_count, sizeof(*s.all));
+    s.orphans = arena_calloc(a, SAMPLES * q->orphan_count, sizeof(*s.orphans));
+    r = conntrack_each(sample, &s);
+    challenge_all(sweep->deleter, s.all, s.count);
+    for (size_t i = 0; i < s.count; i++)
+        is_alive[s.orphans[i]] |= s.all[i].is_answered;
+    for (size_t i = 0; i < q->orphan_count; i++) {
+        if (!is_alive[i])
+            q->orphans[kept++] = q->orphans[i];
+    }
+    q->orphan_count = kept;
+    return r;
+}
+
 int held_sweep(struct held_memory *m, struct held_request *q, struct wr *reply)
 {
     CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
@@ -145,7 +203,9 @@ int held_sweep(struct held_memory *m, struct held_request *q, struct wr *reply)
     free(m->flows);
     *m = (struct held_memory){0};
     qsort(q->orphans, q->orphan_count, sizeof(*q->orphans), held_path_cmp);
-    r = conntrack_delete_closed(q->ips, q->ip_count, on_entry, &s);
+    r = spare_live_pods(&s, q);
+    if (r == 0)
+        r = conntrack_delete_closed(q->ips, q->ip_count, on_entry, &s);
     map_done(&s.listed);
     routes_free(s.routes);
     return r;

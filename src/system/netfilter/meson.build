@@ -2,6 +2,7 @@ lib_netfilter = static_library('netfilter',
   files(
     'address_rules.c',
     'address_table.c',
+    'challenge.c',
     'closed_flows.c',
     'connection_count.c',
     'conntrack.c',

@@ -353,17 +353,27 @@ int relay_nudge_open(enum ip_family family)
     return fd;
 }
 
-void relay_nudge_send(int fd, const struct relay_flow *flow)
+static void send_segment(int fd, void (*write)(struct wr *w, const struct relay_flow *flow),
+                         const struct relay_flow *flow, struct ip ip)
 {
     uint8_t bytes[RELAY_TEST_MIN];
     struct wr w = wr_to(bytes, sizeof(bytes));
     socklen_t to_len;
-    const struct sockaddr_storage to =
-        endpoint_to_sockaddr((struct endpoint){.ip = flow->client}, &to_len);
+    const struct sockaddr_storage to = endpoint_to_sockaddr((struct endpoint){.ip = ip}, &to_len);
 
-    relay_nudge_write(&w, flow);
-    /* A packet that cannot be sent is repeated with the next nudge. */
+    write(&w, flow);
+    /* A packet that cannot be sent is like one that is lost. */
     (void)sendto(fd, bytes, w.len, 0, (const struct sockaddr *)&to, to_len);
+}
+
+void relay_nudge_send(int fd, const struct relay_flow *flow)
+{
+    send_segment(fd, relay_nudge_write, flow, flow->client);
+}
+
+void relay_challenge_send(int fd, const struct relay_flow *flow)
+{
+    send_segment(fd, relay_challenge_write, flow, flow->service);
 }
 
 static void nudge_flow(void *arg, struct rd key)

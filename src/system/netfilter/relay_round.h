@@ -44,9 +44,10 @@ struct relay_round {
 /* Opens the socket for the tests, which receives nothing. Needs NET_RAW. Returns -1 on failure. */
 int relay_round_open_socket(void);
 
-/* A socket for relay_nudge_send. Returns -1 on failure. */
+/* A socket for the two functions below. Returns -1 on failure. */
 int relay_nudge_open(enum ip_family family);
 void relay_nudge_send(int fd, const struct relay_flow *flow);
+void relay_challenge_send(int fd, const struct relay_flow *flow);
 
 /* Looks for kube-proxy, writes the table, reads the results of earlier tests, and does the `work`.
  * Without kube-proxy it changes nothing. Returns 0 or -errno. */

@@ -9,7 +9,7 @@
 #include <string.h>
 
 enum { PROTOCOL_TCP = 6, IP_LEN = 20, IPV6_LEN = 40, TCP_LEN = 20, ORDINARY_TTL = 64 };
-enum { TCP_RST = 4, TCP_SYN_ACK = 18 };
+enum { TCP_RST = 4, TCP_SYN_ONLY = 2, TCP_SYN_ACK = 18 };
 #define JIFFIES_NS (20 * NS_PER_MS) /* the kernel's times are this coarse */
 
 bool relay_host_eq(const struct relay_host *a, const struct relay_host *b)
@@ -103,6 +103,18 @@ void relay_nudge_write(struct wr *w, const struct relay_flow *flow)
                               .to_port = flow->client_port,
                               .ttl = ORDINARY_TTL,
                               .flags = TCP_SYN_ACK};
+
+    write_segment(w, &s, (s.to.family == IP_V4 ? IP_LEN : IPV6_LEN) + TCP_LEN);
+}
+
+void relay_challenge_write(struct wr *w, const struct relay_flow *flow)
+{
+    const struct segment s = {.from = flow->client,
+                              .to = flow->service,
+                              .from_port = flow->client_port,
+                              .to_port = flow->service_port,
+                              .ttl = ORDINARY_TTL,
+                              .flags = TCP_SYN_ONLY};
 
     write_segment(w, &s, (s.to.family == IP_V4 ? IP_LEN : IPV6_LEN) + TCP_LEN);
 }

@@ -81,6 +81,8 @@ struct relay_flow {
  * and creates no conntrack entry here.
  */
 void relay_nudge_write(struct wr *w, const struct relay_flow *flow);
+void relay_challenge_write(struct wr *w,
+                           const struct relay_flow *flow); /* the SYN of challenge.h */
 
 /* An element of the kernel's set of peers that have passed a test. */
 struct relay_echo {

@@ -167,6 +167,12 @@ void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e
     put_liberal(w, NULL);
 }
 
+void tcp_entry_write_timeout(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    begin(w, IPCTNL_MSG_CT_NEW, 0, e);
+    put_number(w, CTA_TIMEOUT, e->expires_s);
+}
+
 /* The kernel translates packets only if it has derived the reply tuple from NAT attributes. */
 void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e)
 {

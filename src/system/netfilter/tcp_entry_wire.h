@@ -22,9 +22,10 @@ struct tcp_entry {
 /* `payload` follows the netlink header. Returns false if it is malformed or not TCP. */
 bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload);
 
-/* Each writes one request. The first three identify the entry by `from` and `to`. */
+/* Each writes one request. The first four identify the entry by `from` and `to`. */
 void tcp_entry_write_get(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_delete(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e);
+void tcp_entry_write_timeout(struct netlink_writer *w, const struct tcp_entry *e);
 /* The new entry is liberal, because it has not seen the handshake. */
 void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e);

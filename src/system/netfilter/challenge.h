@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Asks a Pod whether it still has a connection. A firewall or a NetworkPolicy can hide the Pod from
+ * new connections, but it admits the packets of an open one.
+ *
+ * The Pod gets a SYN in the client's name. It replies with an ACK (RFC 5961 section 4.2), which the
+ * client ignores. Conntrack ignores the SYN, but the ACK renews the entry's timeout.
+ */
+#pragma once
+
+#include "netfilter/tcp_entry_wire.h"
+
+struct mnl_socket;
+
+struct challenge {
+    struct tcp_entry entry;
+    bool is_answered;
+};
+
+bool challenge_suits(const struct tcp_entry *e);
+/* Sets `is_answered`, and blocks for about 0.3 s. A packet of the client can also set it. */
+void challenge_all(struct mnl_socket *nl, struct challenge *all, size_t count);
