@@ -2,8 +2,6 @@
 /* base/system.h with the calls that only Linux has. */
 #include "base/system.h"
 
-#include "base/fd.h"
-
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -78,8 +76,7 @@ int system_tcp_socket(int family)
 bool system_route_interface(char ret[SYSTEM_INTERFACE_SIZE], int family, const void *address)
 {
     const size_t len = family == AF_INET ? sizeof(struct in_addr) : sizeof(struct in6_addr);
-    CLEANUP(fd_closep)
-    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_ROUTE);
+    const int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_ROUTE);
     struct {
         struct nlmsghdr header;
         struct rtmsg route;
@@ -94,9 +91,11 @@ bool system_route_interface(char ret[SYSTEM_INTERFACE_SIZE], int family, const v
 
     memcpy(m.attributes, &head, sizeof(head));
     memcpy(m.attributes + sizeof(head), address, len);
-    if (fd < 0 || send(fd, &m, m.header.nlmsg_len, 0) < 0)
+    if (fd < 0)
         return false;
-    end = recv(fd, &m, sizeof(m), 0) - (ssize_t)NLMSG_LENGTH(sizeof(m.route));
+    end = send(fd, &m, m.header.nlmsg_len, 0) < 0 ? -1 : recv(fd, &m, sizeof(m), 0);
+    end -= (ssize_t)NLMSG_LENGTH(sizeof(m.route));
+    close(fd);
     for (ssize_t at = 0; m.header.nlmsg_type == RTM_NEWROUTE &&
                          at + (ssize_t)RTA_LENGTH(sizeof(index)) <= end && head.rta_len > 0;
          at += RTA_ALIGN(head.rta_len)) {

@@ -100,8 +100,12 @@ struct ip monitor_next_hop(const struct monitor *m, struct watched *w,
 /* Whether this turn of the IP belongs to this node's share of a balanced Service. */
 bool own_share_takes_turn(const struct monitor *m, struct watched *w);
 void own_share_ask(struct monitor *m, struct watched *w, const struct probe_path *path);
+bool own_share_heard(struct monitor *m, const uint8_t *bytes, size_t len); /* as monitor_heard */
+void own_share_done(struct monitor *m);
+
+/* monitor_share_finding.c */
+bool own_share_exists(const struct monitor *m, const struct watched *w);
+const char *own_share_announcer(const struct monitor *m, const struct watched *w); /* or NULL */
 /* Replaces `f` if this node drops its share, and nothing else is known to fail. */
 void own_share_add_finding(const struct monitor *m, const struct watched *w, struct finding *f,
                            struct arena *a);
-bool own_share_heard(struct monitor *m, const uint8_t *bytes, size_t len); /* as monitor_heard */
-void own_share_done(struct monitor *m);

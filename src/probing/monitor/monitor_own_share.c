@@ -4,8 +4,7 @@
  * node drops a packet that comes back with its own source IP. So in every second turn, it asks the
  * announcing node to send the SYN instead. A node that does not answer the request changes nothing.
  */
-#include "base/text.h"
-#include "model/problem.h"
+#include "base/mem.h"
 #include "monitor/monitor_int.h"
 #include "monitor/reachability_wire.h"
 
@@ -32,49 +31,6 @@ static void send_to(const struct monitor *m, const char *node, struct reachabili
 
 /* --- the node that asks --- */
 
-static void keep_first(void *arg, const char *node)
-{
-    const char **first = arg;
-
-    *first = *first != NULL ? *first : node;
-}
-
-static const char *announcer_of(const struct monitor *m, const struct watched *w)
-{
-    const char *node = NULL;
-
-    m->options.each_announcer(m->options.arg, w->holder, w->last_hop, keep_first, &node);
-    return node;
-}
-
-struct node_search {
-    const char *node;
-    bool found;
-    unsigned count;
-};
-
-static void find_node(void *arg, const char *node)
-{
-    struct node_search *s = arg;
-
-    s->found = s->found || str_eq(node, s->node);
-    s->count++;
-}
-
-static struct node_search search_targets(const struct monitor *m, const struct watched *w)
-{
-    struct node_search s = {.node = m->options.node};
-
-    if (m->options.each_target != NULL && m->options.membership != NULL && w->port_count > 0)
-        m->options.each_target(m->options.arg, w->ip, w->ports[0], find_node, &s);
-    return s;
-}
-
-static bool has_share(const struct monitor *m, const struct watched *w)
-{
-    return search_targets(m, w).found;
-}
-
 static void set_failures(struct monitor *m, struct watched *w, uint8_t failures)
 {
     const bool was_reported = w->own_share.failures == SCHEDULE_FAILURES;
@@ -88,7 +44,7 @@ bool own_share_takes_turn(const struct monitor *m, struct watched *w)
 {
     const bool is_due = w->own_share.is_due;
 
-    if (!has_share(m, w))
+    if (!own_share_exists(m, w))
         return w->own_share.failures > 0; /* to end the finding */
     w->own_share.is_due = !is_due;
     return is_due && w->scheduled.failures == 0 && w->scheduled.cause == CAUSE_ACCEPTED;
@@ -96,14 +52,14 @@ bool own_share_takes_turn(const struct monitor *m, struct watched *w)
 
 void own_share_ask(struct monitor *m, struct watched *w, const struct probe_path *path)
 {
-    const char *announcer = announcer_of(m, w);
+    const char *announcer = own_share_announcer(m, w);
     struct reachability_message request = {.kind = REACHABILITY_SHARE_REQUEST,
                                            .ip = w->ip,
                                            .port = w->ports[w->own_share.port],
                                            .targets[TARGET_STANDBY] = path->source.ip};
 
     memcpy(request.owner_mac, path->source.mac, MAC_LEN);
-    if (!has_share(m, w))
+    if (!own_share_exists(m, w))
         set_failures(m, w, 0);
     else if (announcer != NULL)
         send_to(m, announcer, request);
@@ -141,27 +97,6 @@ static void on_result(struct monitor *m, const struct reachability_message *mess
         w->own_share.is_due = true;
         set_failures(m, w, (uint8_t)(w->own_share.failures + 1));
     }
-}
-
-void own_share_add_finding(const struct monitor *m, const struct watched *w, struct finding *f,
-                           struct arena *a)
-{
-    const char *announcer;
-
-    if (w->own_share.failures < SCHEDULE_FAILURES || cause_outcome(f->cause) == OUTCOME_FAILS)
-        return;
-    announcer = announcer_of(m, w);
-    if (announcer == NULL)
-        return;
-    *f = (struct finding){.ip = w->ip,
-                          .port = w->ports[w->own_share.port],
-                          .cause = CAUSE_DEGRADED,
-                          .problem = PROBLEM(a, PASSED_ON, announcer, m->options.node),
-                          .since_s = f->since_s};
-    f->tried = search_targets(m, w).count; /* as if each target had got one connection */
-    f->passed = f->tried > 0 ? f->tried - 1 : 0;
-    f->text = arena_printf(a, "Some connections to %s port %u fail: %s", ip_format(f->ip).s,
-                           f->port, f->problem->text);
 }
 
 /* --- the announcing node --- */

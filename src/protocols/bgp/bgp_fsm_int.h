@@ -104,8 +104,23 @@ void bgp_fsm_fail(struct bgp_fsm *f, struct mono now, enum bgp_side c, const str
 
 /* Call it before a connection is cleared that the peer has ended: with the NOTIFICATION, or NULL.
  */
-void bgp_fsm_note_refusal(struct bgp_fsm *f, struct mono now, enum bgp_side c,
-                          const struct bgp_error *e);
+static inline void bgp_fsm_note_refusal(struct bgp_fsm *f, struct mono now, enum bgp_side c,
+                                        const struct bgp_error *e)
+{
+    const struct bgp_fsm_conn *conn = &f->conns[c];
+    /* A plain OPEN would make the router drop the routes that graceful restart keeps. */
+    const bool may_guess = !f->options.graceful && !f->options.v4_over_v6;
+
+    if (conn->phase < BGP_PHASE_OPEN_SENT || f->state == BGP_STATE_ESTABLISHED)
+        return;
+    if (e != NULL && bgp_offer_is_refusal(e))
+        bgp_offer_on_refusal(&f->offer, conn->is_plain);
+    else if (e != NULL && e->code == BGP_ERR_OPEN) /* such as a wrong AS number */
+        f->offer.has_heard_peer = false;
+    else if (e == NULL && (may_guess || conn->is_plain))
+        bgp_offer_on_close(&f->offer, now, conn->is_plain);
+}
+
 void bgp_fsm_got_open(struct bgp_fsm *f, struct mono now, enum bgp_side c,
                       const struct bgp_agreement *a);
 void bgp_fsm_got_keepalive(struct bgp_fsm *f, struct mono now, enum bgp_side c);

@@ -248,9 +248,19 @@ void peering_peers_tell(struct peering *peering);
 void peering_peers_done(struct peering *peering);
 /* Those of its BFDProfile, or else of a lender; multiplier 0: the peer has no BFD. */
 struct bfd_params peering_peer_bfd(const struct peering_peer *p);
-bool peering_peer_has_bfd(const struct peering_peer *p);
+
+static inline bool peering_peer_has_bfd(const struct peering_peer *p)
+{
+    return p->cfg->bfd != NULL || p->lent_bfd.multiplier != 0;
+}
+
 /* Whether the peer has single-hop BFD, although it is not directly connected. */
-bool peering_peer_is_beyond_bfd(const struct peering_peer *p);
+static inline bool peering_peer_is_beyond_bfd(const struct peering_peer *p)
+{
+    return peering_peer_has_bfd(p) && p->address.family != IP_NONE && !p->on_link &&
+           !ip_is_link_local(p->address) && p->vrf_there && !p->may_be_far &&
+           !p->cfg->ebgp_multi_hop && p->cfg->ttl_security_hops == 0;
+}
 
 void peering_unnumbered_init(struct peering *peering);
 void peering_unnumbered_done(struct peering *peering);

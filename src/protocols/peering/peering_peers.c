@@ -127,11 +127,6 @@ struct bfd_params peering_peer_bfd(const struct peering_peer *p)
                                : p->lent_bfd;
 }
 
-bool peering_peer_has_bfd(const struct peering_peer *p)
-{
-    return p->cfg->bfd != NULL || p->lent_bfd.multiplier != 0;
-}
-
 static bool wants_bfd(const struct peering *peering, const struct peering_peer *p)
 {
     return peering_peer_has_bfd(p) && p->id >= 0 && p->deferred == NULL && p->vrf_there &&
@@ -808,13 +803,6 @@ static void warn_if_far(struct peering_peer *p)
     p->hinted = true;
     log_warn("peer not directly connected and ebgpMultiHop is false, so BFD may stay down",
              F_S("peer", peer_text(p->cfg, &room)), F_S("name", p->cfg->name));
-}
-
-bool peering_peer_is_beyond_bfd(const struct peering_peer *p)
-{
-    return peering_peer_has_bfd(p) && p->address.family != IP_NONE && !p->on_link &&
-           !ip_is_link_local(p->address) && p->vrf_there && !p->may_be_far &&
-           !p->cfg->ebgp_multi_hop && p->cfg->ttl_security_hops == 0;
 }
 
 /* Why this node cannot use the peer at all; `blocked` is for temporary conditions. */
