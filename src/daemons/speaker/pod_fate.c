@@ -58,6 +58,6 @@ enum pod_fate pod_fate_of(const struct pod_census *c, const struct held_path *p)
     /* A finished Pod can stay listed. So can a paused VM, which is why nothing is deleted while the
      * clients may still arrive at this node. A terminating Pod leaves the list when it ends. */
     if (ip_list_has(&c->listed, pod))
-        return is_replaced && ip_list_has(&c->unready_here, pod) ? POD_REPLACED : POD_PRESENT;
+        return is_replaced && ip_list_has(&c->unready_here, pod) ? POD_LEFT_HERE : POD_PRESENT;
     return is_replaced ? POD_REPLACED : was_here ? POD_LEFT_HERE : POD_LEFT_ANYWHERE;
 }

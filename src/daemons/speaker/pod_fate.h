@@ -11,7 +11,7 @@ enum pod_fate {
     POD_PRESENT, /* or it may return, or no other Pod could answer its clients */
     POD_MOVED,   /* its IP serves on another node, so its replies no longer pass through this one */
     /* With the following ones, the Pod is gone if it does not answer. */
-    POD_REPLACED, /* it was on this node, and only other nodes serve now */
+    POD_REPLACED, /* it was on this node, is unlisted, and only other nodes serve now */
     POD_LEFT_HERE,
     POD_LEFT_ANYWHERE,
 };

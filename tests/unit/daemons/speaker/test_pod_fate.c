@@ -28,7 +28,7 @@ static void fates_on_oak(void **state)
         {{SERVING(pod, ""), SERVING(other, "elm")}, POD_PRESENT, POD_PRESENT},
         {{SERVING(pod, "oak"), SERVING(pod, "elm")}, POD_PRESENT, POD_PRESENT},
         {{UNREADY(pod, "oak"), SERVING(pod, "elm")}, POD_MOVED, POD_PRESENT},
-        {{UNREADY(pod, "oak"), SERVING(other, "elm")}, POD_REPLACED, POD_PRESENT},
+        {{UNREADY(pod, "oak"), SERVING(other, "elm")}, POD_LEFT_HERE, POD_PRESENT},
         {{UNREADY(pod, "oak"), SERVING(other, "oak")}, POD_PRESENT, POD_PRESENT},
         {{UNREADY(pod, "elm"), SERVING(other, "elm")}, POD_PRESENT, POD_PRESENT},
         {{ENDING(pod, "oak"), SERVING(other, "elm")}, POD_PRESENT, POD_PRESENT},
