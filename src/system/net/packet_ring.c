@@ -182,14 +182,14 @@ void packet_ring_clear_error(struct packet_ring *r)
 
 int packet_ring_bind(struct packet_ring *r, uint32_t ifindex)
 {
-    struct sockaddr_storage at = {0};
+    struct sockaddr_ll at = {0}; /* a longer hardware address is cut short */
     socklen_t len = sizeof(at);
     int e = packet_listen(r->fd, ifindex, ETH_P_IP); /* a tap gets all EtherTypes */
 
     if (e < 0)
         return e;
-    r->is_ethernet = getsockname(r->fd, (struct sockaddr *)&at, &len) == 0 &&
-                     ((const struct sockaddr_ll *)&at)->sll_hatype == ARPHRD_ETHER;
+    r->is_ethernet =
+        getsockname(r->fd, (struct sockaddr *)&at, &len) == 0 && at.sll_hatype == ARPHRD_ETHER;
     return 0;
 }
 
