@@ -3,6 +3,7 @@
 
 #include "net/netlink_socket.h"
 #include "net/sysctl.h"
+#include "netfilter/tcp_entry_wire.h"
 
 #include <errno.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
@@ -114,6 +115,7 @@ struct closed_sweep {
     const struct ip *ips;
     size_t count;
     uint32_t time_wait_s, close_s, established_s; /* each packet sets an entry's timeout to these */
+    bool is_liberal;                              /* conntrack checks no TCP windows */
     struct mnl_socket *changer;
     netlink_fn other;
     void *arg;
@@ -159,6 +161,15 @@ static void expire(struct closed_sweep *s, const struct nlmsghdr *entry)
         (void)exchange(s->changer, IPCTNL_MSG_CT_NEW, entry, s->established_s, NULL, NULL);
 }
 
+/* Such an entry cannot wait for a timeout. It would capture the packets of a newer connection on
+ * another node, and each of them would renew it. A hand-off makes entries liberal. */
+static bool accepts_any_packet(const struct closed_sweep *s, const struct nlmsghdr *entry)
+{
+    struct tcp_entry e;
+
+    return s->is_liberal || (tcp_entry_decode(&e, netlink_payload(entry, 0)) && e.is_liberal);
+}
+
 static void sweep_entry(void *arg, const struct nlmsghdr *entry)
 {
     struct closed_sweep *s = arg;
@@ -167,7 +178,9 @@ static void sweep_entry(void *arg, const struct nlmsghdr *entry)
     if (!flow_decode(&f, netlink_payload(entry, 0)) ||
         bsearch(&f.path.ip, s->ips, s->count, sizeof(*s->ips), ip_cmp_ptr) == NULL)
         return;
-    if (has_ended(s, entry))
+    if (has_ended(s, entry) && accepts_any_packet(s, entry))
+        (void)conntrack_delete_if(s->changer, entry, has_ended, s);
+    else if (has_ended(s, entry))
         expire(s, entry);
     else if (f.is_answered || !conntrack_delete_if(s->changer, entry, is_stuck, NULL))
         s->other(s->arg, entry);
@@ -183,6 +196,7 @@ int conntrack_delete_closed(struct ip *ips, size_t count, netlink_fn other, void
     s.time_wait_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_time_wait", 120);
     s.close_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_close", 10);
     s.established_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_established", 86400);
+    s.is_liberal = sysctl_digit(CONNTRACK_SYSCTL "tcp_be_liberal") == '1';
     qsort(ips, count, sizeof(*ips), ip_cmp_ptr);
     return conntrack_each(sweep_entry, &s);
 }

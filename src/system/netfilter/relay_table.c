@@ -275,6 +275,7 @@ static void put_classify(struct nft_batch *b, const struct relay_table *t)
     nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
     relay_load_flow(b, t);
     nft_if_in(b, RELAY_SERVED_SET);
+    relay_note_moved(b, t); /* the entry may be that of a closed connection with the same ports */
     nft_verdict(b, NF_DROP);
 
     /* The same for the first packet after a move. An ACK of an unknown connection would be new. */

@@ -28,9 +28,10 @@ enum { NEVER = 100 };
 struct entry {
     uint8_t state;
     uint32_t status, timeout_s; /* the timeout 0: it was deleted */
+    bool is_liberal;
 };
 
-static const struct entry established = {TCP_CONNTRACK_ESTABLISHED, IPS_SEEN_REPLY, 86400};
+static const struct entry established = {TCP_CONNTRACK_ESTABLISHED, IPS_SEEN_REPLY, 86400, false};
 
 static struct entry entry;
 static int requests, change_after;
@@ -58,6 +59,7 @@ static void put_tuple(uint16_t type, uint32_t from, uint32_t to)
 
 static void put_entry(void)
 {
+    const struct nf_ct_tcp_flags flags = {entry.is_liberal ? IP_CT_TCP_FLAG_BE_LIBERAL : 0, 0};
     size_t info, tcp;
 
     netlink_begin(&reply, NFNL_SUBSYS_CTNETLINK << 8, 0, &(struct nfgenmsg){0},
@@ -70,6 +72,8 @@ static void put_entry(void)
     info = netlink_open(&reply, CTA_PROTOINFO);
     tcp = netlink_open(&reply, CTA_PROTOINFO_TCP);
     netlink_put(&reply, CTA_PROTOINFO_TCP_STATE, &entry.state, 1);
+    netlink_put(&reply, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, &flags, sizeof(flags));
+    netlink_put(&reply, CTA_PROTOINFO_TCP_FLAGS_REPLY, &flags, sizeof(flags));
     netlink_close(&reply, tcp);
     netlink_close(&reply, info);
 }
@@ -127,7 +131,7 @@ static void begin(struct entry e, int after)
 
 static void a_reused_port_survives_the_sweep_at_any_moment(void **state)
 {
-    const struct entry closed = {TCP_CONNTRACK_TIME_WAIT, IPS_SEEN_REPLY, 2};
+    const struct entry closed = {TCP_CONNTRACK_TIME_WAIT, IPS_SEEN_REPLY, 2, false};
     struct ip ip = ip_v4(SERVICE);
 
     (void)state;
@@ -142,9 +146,19 @@ static void a_reused_port_survives_the_sweep_at_any_moment(void **state)
     }
 }
 
+static void a_closed_entry_without_window_checks_goes_at_once(void **state)
+{
+    struct ip ip = ip_v4(SERVICE);
+
+    (void)state;
+    begin((struct entry){TCP_CONNTRACK_TIME_WAIT, IPS_SEEN_REPLY, 2, true}, NEVER);
+    assert_int_equal(conntrack_delete_closed(&ip, 1, on_other, NULL), 0);
+    assert_int_equal(entry.timeout_s, 0);
+}
+
 static void an_attempt_that_was_answered_since_the_listing_stays(void **state)
 {
-    const struct entry attempt = {TCP_CONNTRACK_SYN_SENT, 0, 120};
+    const struct entry attempt = {TCP_CONNTRACK_SYN_SENT, 0, 120, false};
     struct flow_key path =
         flow_key_of(&(struct flow_path){ip_v4(SERVICE), IPPROTO_TCP, 80, ip_v4(POD)});
 
@@ -175,6 +189,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_reused_port_survives_the_sweep_at_any_moment),
+        cmocka_unit_test(a_closed_entry_without_window_checks_goes_at_once),
         cmocka_unit_test(an_attempt_that_was_answered_since_the_listing_stays),
         cmocka_unit_test(an_offloaded_connection_is_open),
     };
