@@ -338,8 +338,8 @@ def test_policy_back_and_forth(lab):
     lab.until_ips("a", "198.18.1.0")
 
 
-@pytest.mark.parametrize("policy, after", [("RequireDualStack", ["198.18.2.0", "2001:db8:2::"]), ("PreferDualStack", ["2001:db8:1::"])])
-def test_pair_moves_only_if_both_are_required(lab, policy, after):
+@pytest.mark.parametrize("policy", ["RequireDualStack", "PreferDualStack"])
+def test_pair_moves_when_its_pool_loses_a_family(lab, policy):
     lab.pools(pool("first", "198.18.1.0/28", "2001:db8:1::/124"))
     lab.start()
     lab.create("a", **{**DUAL, "ipFamilyPolicy": policy})
@@ -347,7 +347,18 @@ def test_pair_moves_only_if_both_are_required(lab, policy, after):
     lab.pools(pool("second", "198.18.2.0/28", "2001:db8:2::/124"))
     lab.admin.until(lambda o: o.get("status", {}).get("availableIPv6"), "IPAddressPool", "second", NAMESPACE)
     lab.pools(pool("first", "2001:db8:1::/124"))
-    lab.until_ips("a", *after)
+    lab.until_ips("a", "198.18.2.0", "2001:db8:2::")
+
+
+def test_preferred_pair_keeps_its_valid_ip_if_no_pool_has_a_pair(lab):
+    lab.pools(pool("first", "198.18.1.0/28", "2001:db8:1::/124"))
+    lab.start()
+    lab.create("a", **DUAL)
+    lab.until_ips("a", "198.18.1.0", "2001:db8:1::")
+    lab.pools(pool("second", "198.18.2.0/28"))
+    lab.admin.until(lambda o: o.get("status", {}).get("availableIPv4"), "IPAddressPool", "second", NAMESPACE)
+    lab.pools(pool("first", "2001:db8:1::/124"))
+    lab.until_ips("a", "2001:db8:1::")
 
 
 def test_single_cluster_ip_does_not_flap(lab):
