@@ -55,7 +55,8 @@ def test_conflicts_are_found(net, cluster, changes, advertisement):
     oak.until_status(lambda status: status["nodeState"] == "connected")
     text = net.run("oak", binary(), "status", "--control-socket", oak.socket_path)
     assert "state of this node: " in text
-    assert "  conflict-detection: active\n" in text and "  fast-detection: inactive\n" in text
+    active = {feature["name"]: feature["active"] for feature in oak.status()["features"]}
+    assert active["conflict-detection"] and not active["fast-detection"]
 
 
 @pytest.fixture(name="probed")
