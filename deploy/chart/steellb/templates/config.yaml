@@ -34,10 +34,15 @@ only objects of the last successful revision, so after a failure, hooks also del
 {{- $unlabeled := "" }}
 {{- $notice := printf "%s-config-upgrade" (include "steellb.fullname" .) }}
 {{- $check := printf "%s-config-check" (include "steellb.fullname" .) }}
-{{- $hasCluster := lookup "v1" "Namespace" "" "kube-system" }}
+{{- $hasEntries := false }}
+{{- range $kinds }}{{ $hasEntries = or $hasEntries (get ($.Values.config | default dict) (index . 0)) }}{{ end }}
+{{- /* A lookup fails without the permission, so a release without `config` reads nothing outside its namespace. */}}
+{{- $hasCluster := and $hasEntries (lookup "v1" "Namespace" "" "kube-system") }}
 {{- $hasCommunities := .Capabilities.APIVersions.Has "metallb.io/v1beta1/Community" }}
 {{- $hasFailed := false }}
-{{- if $hasCommunities }}{{ $hasFailed = lookup "metallb.io/v1beta1" "Community" $namespace $notice }}{{ end }}
+{{- if and $hasCommunities (or $hasEntries .Release.IsUpgrade) }}
+{{- $hasFailed = lookup "metallb.io/v1beta1" "Community" $namespace $notice }}
+{{- end }}
 {{- $defaults := dict "autoAssign" true "avoidBuggyIPs" false "aggregationLength" 32 "aggregationLengthV6" 128 "peerPort" 179
   "disableMP" false "dualStackAddressFamily" false }}
 {{- range $weight, $row := $kinds }}
@@ -152,7 +157,8 @@ spec:
 With the policy Fail, the hooks need a working controller, and must not prevent the rollback of a broken one. The annotations of an object
 are limited to 256 KiB.
 */}}
-{{- if and (or $objects $hasEdits $hasFailed) (not $hasHooks) (lt (len (toJson $objects)) 250000) $hasCommunities $hasCluster }}
+{{- $isLive := or $hasCluster (not $hasEntries) }}{{/* without entries, only a lookup can have found an edit */}}
+{{- if and (or $objects $hasEdits $hasFailed) (not $hasHooks) (lt (len (toJson $objects)) 250000) $hasCommunities $isLive }}
 {{- $events := list }}
 {{- if or $hasEdits $hasFailed }}{{ $events = append $events "upgrade" }}{{ end }}
 {{- if ne .Values.crds.validationFailurePolicy "Fail" }}{{ $events = append $events "rollback" }}{{ end }}
