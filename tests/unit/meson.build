@@ -291,6 +291,7 @@ foreach name, deps : {
   'net/uplinks': [net],
   'netfilter/address_table': [wrapped_netlink, netfilter],
   'netfilter/conntrack': [wrapped_netlink, netfilter],
+  'netfilter/restamp_table': [wrapped_netlink, netfilter],
   'netfilter/rules_process': [fake_clock, netfilter],
   'netfilter/rules_wire': [netfilter],
   'netfilter/stale_flows': [fake_clock, netfilter],

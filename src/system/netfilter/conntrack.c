@@ -161,8 +161,8 @@ static void expire(struct closed_sweep *s, const struct nlmsghdr *entry)
         (void)exchange(s->changer, IPCTNL_MSG_CT_NEW, entry, s->established_s, NULL, NULL);
 }
 
-/* Such an entry cannot wait for a timeout. It would capture the packets of a newer connection on
- * another node, and each of them would renew it. A hand-off makes entries liberal. */
+/* A closed entry without window checks captures the packets of a newer connection on another node,
+ * and each of them renews it. A short timeout would not remove it. A hand-off makes entries so. */
 static bool accepts_any_packet(const struct closed_sweep *s, const struct nlmsghdr *entry)
 {
     struct tcp_entry e;

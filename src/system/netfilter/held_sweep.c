@@ -132,7 +132,7 @@ static void on_entry(void *arg, const struct nlmsghdr *entry)
         remember(s->deleted, &e);
 }
 
-/* --- Pods that only hide --- */
+/* --- live Pods that a firewall hides from the probes --- */
 
 struct sampling {
     const struct sweep *sweep;

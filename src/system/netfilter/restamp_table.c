@@ -27,14 +27,15 @@ static void on_qdisc(void *arg, const struct nlmsghdr *message)
 }
 
 /* Any interface counts, because the link may be a VLAN, bond or bridge above the one with fq. */
-static bool host_uses_fq(void)
+static int find_fq(bool *ret_has_fq)
 {
     CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_ROUTE);
     CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
-    bool has_fq = false;
 
+    if (nl == NULL)
+        return -errno;
     netlink_begin(&w, RTM_GETQDISC, NLM_F_DUMP, &(struct tcmsg){0}, sizeof(struct tcmsg));
-    return nl != NULL && netlink_exchange(nl, &w, on_qdisc, &has_fq) == 0 && has_fq;
+    return netlink_exchange(nl, &w, on_qdisc, ret_has_fq);
 }
 
 /* Other packets with such a TTL take the same detour, and lose only their mark. */
@@ -87,9 +88,10 @@ static bool has_faulty_kernel(void)
 
 int restamp_table_update(struct mnl_socket *nl, const char *table, const char *interface)
 {
-    const bool is_needed = host_uses_fq();
+    bool is_needed = false;
 
-    if (is_needed == has_chain(nl, table))
+    /* If the qdiscs cannot be listed, the table stays as it is until the next call. */
+    if (find_fq(&is_needed) < 0 || is_needed == has_chain(nl, table))
         return 0;
     if (is_needed && has_faulty_kernel())
         return -EOPNOTSUPP;
