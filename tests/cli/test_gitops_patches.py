@@ -167,3 +167,41 @@ def test_the_parameters_of_an_application_set(compare):
 ], ids=["file", "templatePatch", "Helm template", "overlay", "overlay with JSON patch"])
 def test_a_patch_from_elsewhere(compare, files):
     assert [compare(files(A), files(value)).status for value in (A, B)] == [0, 4]
+
+
+def argo(path="base", **settings):
+    return {"repoURL": "https://git.example/a", "path": path} | ({"kustomize": settings} if settings else {})
+
+
+OVERRIDES = {
+    "targetNamespace": lambda path, value: flux(path=path, **{"targetNamespace": value} if value else {}),
+    "commonMetadata": lambda path, value: flux(path=path, **{"commonMetadata": {"labels": {"a": value}}} if value else {}),
+    "beside a patch": lambda path, value: flux(path=path, patches=[of_pool(A)], **{"namePrefix": value} if value else {}),
+    "Application": lambda path, value: made("argoproj.io/v1alpha1", "Application",
+                                            {"source": argo(path, **{"namespace": value} if value else {})}),
+    "ApplicationSet": lambda path, value: made("argoproj.io/v1alpha1", "ApplicationSet", {"template": {"spec": {
+        "sources": [argo(path, **{"commonAnnotations": {"a": value}} if value else {})]}}}),
+}
+
+
+@pytest.mark.parametrize("owner", OVERRIDES.values(), ids=OVERRIDES)
+def test_a_setting_that_patches_every_object(compare, owner):
+    for old, new in ("a", "b"), (None, "a"), ("a", None):
+        result = compare(owner("./base", old), owner("./base", new))
+        assert result.status == 4 and "gitops/base sets another namespace" in result.out
+    assert compare(owner("./base", "a"), owner("./base", "a")).status == 0
+
+
+@pytest.mark.parametrize("path, status", [("./", 4), ("base/", 4), ("./overlay", 4), ("./apps", 4), ("./apps/db", 0), ("./bas", 0)])
+def test_such_a_setting_counts_only_for_our_objects(compare, path, status):
+    def files(namespace):
+        return {"clusters/home.yaml": flux(path=path, targetNamespace=namespace),
+                "overlay/kustomization.yaml": {"resources": ["../apps/mail"]},
+                "apps/mail/kustomization.yaml": {"resources": ["service.yaml"]}, "apps/mail/service.yaml": service("mail"),
+                "apps/db/service.yaml": made("v1", "Service", {"ports": [{"port": 5432}]}, "db")}
+    assert compare(files("a"), files("b")).status == status
+
+
+def test_a_new_application_may_have_such_a_setting(compare):
+    added = {"clusters/mail.yaml": flux(path="./mail", targetNamespace="mail"), "mail/service.yaml": service("mail")}
+    assert compare({}, added).status == 0

@@ -290,7 +290,7 @@ struct string_list unrendered_unevaluated(const struct plan *old, const struct p
     for (size_t i = 0; i < new_count; i++) {
         const struct unrendered *after = &new->unrendered->items[i];
         const struct unrendered *before = unrendered_find(old->unrendered, after->name);
-        bool differs = before == NULL || before->digest != after->digest;
+        bool differs = before != NULL ? before->digest != after->digest : !after->needs_both;
 
         if (after->is_unevaluated && (differs || (has_other_changes && !after->is_indirect)))
             all.items[all.count++] = after->name;
@@ -298,7 +298,8 @@ struct string_list unrendered_unevaluated(const struct plan *old, const struct p
     for (size_t i = 0; i < old_count; i++) {
         const struct unrendered *before = &old->unrendered->items[i];
 
-        if (before->is_unevaluated && unrendered_find(new->unrendered, before->name) == NULL)
+        if (before->is_unevaluated && !before->needs_both &&
+            unrendered_find(new->unrendered, before->name) == NULL)
             all.items[all.count++] = before->name;
     }
     return all;

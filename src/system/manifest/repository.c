@@ -454,6 +454,9 @@ struct repository *repository_free(struct repository *r)
     free(r->values);
     map_done(&r->templates);
     map_done(&r->patchers);
+    for (size_t i = 0; i < r->deployer_count; i++)
+        json_decref(r->deployers[i].json);
+    free(r->deployers);
     for (size_t i = 0; i < r->invalid_count; i++)
         fault_list_done(&r->invalid[i].faults);
     free(r->invalid);
@@ -598,6 +601,7 @@ static bool repository_take(struct load *l, json_t *doc, unsigned line)
         take_encrypted(l, doc, line);
         return true;
     }
+    repository_keep_deployer(r, doc, l->file);
     if (unrendered_is_release(doc) || is_encrypted_secret(doc) ||
         (r->is_patch && (json_is_object(doc) || json_is_array(doc)))) {
         add_waiting(l, doc, line);
@@ -916,8 +920,10 @@ void repository_settle(struct manifest *m)
     settle_unlisted(m);
     repository_note_folders(m->repository);
     /* A cluster has no earlier version of the patches to compare with. */
-    if (m->read_live == NULL)
+    if (m->read_live == NULL) {
         repository_note_overlay_patches(m->repository);
+        repository_note_overrides(m->repository);
+    }
     repository_build(m);
     if (m->read_live == NULL)
         repository_note_patches(m->repository);

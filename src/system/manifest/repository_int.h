@@ -62,6 +62,9 @@ struct repository {
 
     /* "kind name" of objects that can have patches -> the number of definitions, a size_t. */
     struct map patchers;
+    /* Flux Kustomizations and Argo CD Applications; owned, with their JSON. */
+    struct document *deployers;
+    size_t deployer_count, deployer_cap;
 
     /* The current input. */
     const char *root; /* the folder that the user named, or NULL */
@@ -122,6 +125,13 @@ void repository_count_patcher(struct repository *r, const json_t *doc);
 void repository_note_overlay_patches(struct repository *r);
 /* After repository_build, and before repository_choose, so that every cluster counts. */
 void repository_note_patches(struct repository *r);
+
+/* --- repository_overrides.c --- */
+
+/* Ignores a document with which neither Flux nor Argo CD deploys a directory. */
+void repository_keep_deployer(struct repository *r, json_t *doc, const char *file);
+/* Before repository_build, while each document is in its own folder. */
+void repository_note_overrides(struct repository *r);
 
 /* --- repository_chart.c --- */
 

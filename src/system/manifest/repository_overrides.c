@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The settings with which Flux and Argo CD patch every object of a directory, such as
+ * targetNamespace. Most repositories have them for each application, so they count only if they
+ * change for a directory that has a Service or configuration in both versions.
+ */
+#include "base/text.h"
+#include "manifest/repository_int.h"
+
+#include <string.h>
+
+static bool is_of(const json_t *doc, const char *group)
+{
+    return strncmp(json_member_text(doc, "apiVersion"), group, strlen(group)) == 0;
+}
+
+static bool is_flux(const json_t *doc)
+{
+    return is_of(doc, "kustomize.toolkit.fluxcd.io/");
+}
+
+void repository_keep_deployer(struct repository *r, json_t *doc, const char *file)
+{
+    if (!is_flux(doc) && !(is_of(doc, "argoproj.io/") && unrendered_is_release(doc)))
+        return;
+    r->deployers =
+        array_grow(r->deployers, &r->deployer_cap, r->deployer_count + 1, sizeof(*r->deployers));
+    r->deployers[r->deployer_count++] =
+        (struct document){.json = json_incref(doc), .file = arena_strdup(r->arena, file)};
+}
+
+static bool is_ours(const json_t *doc)
+{
+    return manifest_is_config(doc) ||
+           (manifest_is_core(doc, OBJ_SERVICE) &&
+            str_eq(json_member_text(json_object_get(doc, "spec"), "type"), "LoadBalancer"));
+}
+
+/* For each folder: does it have one of our objects, or a base that does? */
+static const bool *folders_with_ours(struct repository *r)
+{
+    bool *has = arena_calloc(r->arena, r->folder_count, sizeof(*has)), grew = true;
+
+    for (size_t i = 0; i < r->document_count; i++) {
+        if (r->documents[i].folder != NO_FOLDER && is_ours(r->documents[i].json))
+            has[r->documents[i].folder] = true;
+    }
+    while (grew) {
+        grew = false;
+        for (size_t i = 0; i < r->folder_count; i++) {
+            for (size_t k = 0; k < r->folders[i].below_count && !has[i]; k++) {
+                has[i] = has[r->folders[i].below[k]];
+                grew = grew || has[i];
+            }
+        }
+    }
+    return has;
+}
+
+/* The user may have named any folder of the repository, so `path` can start at any depth. */
+static bool is_within(const char *folder, const char *path)
+{
+    size_t len;
+
+    while (*path == '/' || (path[0] == '.' && (path[1] == '/' || path[1] == '\0')))
+        path++;
+    len = strlen(path);
+    while (len > 0 && path[len - 1] == '/')
+        len--;
+    if (len == 0 || strpbrk(path, "${") != NULL)
+        return true;
+    for (const char *at = strchr(folder, '/'); at != NULL; at = strchr(at + 1, '/')) {
+        if (strncmp(at + 1, path, len) == 0 && (at[len + 1] == '/' || at[len + 1] == '\0'))
+            return true;
+    }
+    return false;
+}
+
+struct overrides {
+    struct repository *repository;
+    const bool *has_ours; /* by folder */
+    const struct document *deployer;
+};
+
+static bool deploys_ours(const struct overrides *o, const char *path)
+{
+    for (size_t i = 0; i < o->repository->folder_count; i++) {
+        if (o->has_ours[i] && is_within(o->repository->folders[i].path, path))
+            return true;
+    }
+    return false;
+}
+
+/* The entry exists even without settings, so that the first one is a change. */
+static void note_settings(const struct overrides *o, const char *path, const json_t *settings)
+{
+    static const char *const keys[] = {"targetNamespace", "commonMetadata",    "namespace",
+                                       "commonLabels",    "commonAnnotations", "namePrefix",
+                                       "nameSuffix",      "components"};
+    struct repository *r = o->repository;
+    struct unrendered *u;
+
+    if (!deploys_ours(o, path))
+        return;
+    u = repository_note_unevaluated(
+        r,
+        arena_printf(
+            r->arena,
+            "%s sets another namespace, name, metadata or component for a Service or the load balancer configuration. Render both versions, and compare the output.",
+            repository_name_object(r, o->deployer->json, o->deployer->file)));
+    u->is_indirect = u->needs_both = true;
+    for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        CLEANUP(xfreep)
+        char *value =
+            json_dumps(json_object_get(settings, keys[i]), JSON_SORT_KEYS | JSON_ENCODE_ANY);
+        const char *text = value != NULL ? arena_printf(r->arena, "%s %s", keys[i], value) : NULL;
+
+        if (text != NULL) {
+            unrendered_read_bytes(u, text, strlen(text));
+            repository_digest_placeholders(
+                r, u, text,
+                json_object_get(json_object_get(o->deployer->json, "spec"), "generators"));
+        }
+    }
+}
+
+static void note_source(const struct overrides *o, const json_t *source)
+{
+    if (json_object_get(source, "path") != NULL)
+        note_settings(o, json_member_text(source, "path"), json_object_get(source, "kustomize"));
+}
+
+static void note_application(const struct overrides *o, const json_t *spec)
+{
+    json_t *source;
+    size_t i;
+
+    note_source(o, json_object_get(spec, "source"));
+    json_array_foreach(json_object_get(spec, "sources"), i, source) note_source(o, source);
+}
+
+void repository_note_overrides(struct repository *r)
+{
+    struct overrides o = {r, r->deployer_count > 0 ? folders_with_ours(r) : NULL, NULL};
+
+    for (size_t i = 0; i < r->deployer_count; i++) {
+        const json_t *spec = json_object_get(r->deployers[i].json, "spec");
+        const json_t *template = json_object_get(spec, "template");
+
+        o.deployer = &r->deployers[i];
+        if (is_flux(o.deployer->json))
+            note_settings(&o, json_member_text(spec, "path"), spec);
+        else
+            note_application(&o, template != NULL ? json_object_get(template, "spec") : spec);
+    }
+}
