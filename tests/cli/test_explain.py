@@ -393,6 +393,13 @@ def test_the_verdict_of_a_service_without_an_address_has_the_remedy(steellb, wri
     assert steellb("explain", "web", "-f", path, "-o", "json").json["verdict"].endswith(remedy)
 
 
+@pytest.mark.parametrize("first", ["192.0.2.100/32", "2001:db8:1::/124"], ids=["full", "other family"])
+def test_the_suggested_range_has_an_ip_for_the_service(steellb, write, first):
+    path = write("in.yaml", node("n1"), pool("a", first), pool("home", "2001:db8::/124", "192.0.2.0/28"), l2(),
+                 service("holder", status=["192.0.2.100"]), *web(loadBalancerIP="198.18.0.1"))
+    assert "(home has 192.0.2.0/28)" in steellb("explain", "web", "-f", path, "-o", "json").json["verdict"]
+
+
 def test_a_pool_with_more_free_addresses_than_can_be_counted_is_in_order(steellb, write):
     path = write("in.yaml", node("n1"), pool("home", "192.0.2.0/28", "2001:db8::/48"), l2(), *web(loadBalancerIP="198.18.0.1"))
     assert [h["mark"] for h in explain(steellb, path)["hops"] if h["link"] == "pool"] == ["ok"]

@@ -87,6 +87,21 @@ static const struct problem *out_of_scope(const struct refusal *r, const struct 
         "label the Service, or edit spec.serviceAllocation.serviceSelectors of that IPAddressPool");
 }
 
+/* The first range of the family, if the Service could still get an IP from the pool; or NULL. */
+static const char *usable_range(const struct view *v, const struct pool *p, enum ip_family family)
+{
+    const struct ipam_counters c = ipam_pool_counters(v->plan->ipam, p);
+
+    if (!pool_serves(p, &v->service->meta) ||
+        (family == IP_V4 ? c.available_v4 : c.available_v6) == 0)
+        return NULL;
+    for (const struct pool_entry *e = p->entries; e < p->entries + p->entry_count; e++) {
+        if (e->prefix_count > 0 && e->prefixes[0].addr.family == family)
+            return e->text;
+    }
+    return NULL;
+}
+
 static const struct problem *in_no_pool(const struct refusal *r)
 {
     const struct snapshot *cfg = r->view->plan->cfg;
@@ -97,16 +112,18 @@ static const struct problem *in_no_pool(const struct refusal *r)
         if (snapshot_pool_of(cfg, ip, 1) != NULL)
             continue;
         for (const struct pool *p = cfg->pools; p < cfg->pools + cfg->pool_count; p++) {
+            const char *range = usable_range(r->view, p, ip->family);
+
             if (pool_contains(p, *ip))
                 return said(r,
                             arena_printf(a,
                                          "it requests %s, which pool %s leaves out (avoidBuggyIPs)",
                                          ip_format(*ip).s, p->name),
                             "request an IP that does not end in .0 or .255");
-            if (example == NULL && p->entry_count > 0 && pool_serves(p, &r->view->service->meta))
+            if (example == NULL && range != NULL)
                 example = arena_printf(
                     a, "request an IP of a pool (%s has %s), or add this one to an IPAddressPool",
-                    p->name, p->entries[0].text);
+                    p->name, range);
         }
         return said(
             r, arena_printf(a, "it requests %s, which is in no IPAddressPool", ip_format(*ip).s),
