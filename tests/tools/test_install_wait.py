@@ -70,15 +70,20 @@ def test_how_to_get_the_plugin(tmp_path, programs, command):
     assert done.stdout == command + " /usr/local/bin/kubectl-steellb\n", done.stderr
 
 
-GOSSIP = {"text": "gossip fails from oak to elm", "summary": {"next": "open the gossip port"}}
+GOSSIP = {"text": "gossip fails from oak to elm; open the gossip port",
+          "summary": {"state": "", "cause": "Gossip fails from oak to elm.", "next": "Open the gossip port."}}
+PENDING = {"text": "a/b is not announced: it has no address",
+           "summary": {"state": "a/b is not announced.", "cause": "It has no address.", "next": ""}}
 
 
 @pytest.mark.parametrize("reports, limits, said", [
     ([[]], {}, "no problems"),
     ([[GOSSIP], []], {}, "no problems"),
-    ([[GOSSIP]], {}, "1 problem; `kubectl steellb status` has the details\n  Problem: gossip fails from oak to elm\n"
-                     "  Next:    open the gossip port"),
-    ([[]], {"memory": "64Mi"}, "not checked; run `kubectl steellb status`")], ids=["healthy", "starting", "blocked", "limited"])
+    ([[GOSSIP]], {}, "1 problem; `kubectl steellb status` has the details\n  Problem: Gossip fails from oak to elm.\n"
+                     "  Next:    Open the gossip port."),
+    ([[PENDING]], {}, "1 problem; `kubectl steellb status` has the details\n  Problem: a/b is not announced. It has no address."),
+    ([[]], {"memory": "64Mi"}, "not checked; run `kubectl steellb status`")],
+    ids=["healthy", "starting", "blocked", "Service", "limited"])
 def test_ends_with_the_lasting_problems_of_status(tmp_path, reports, limits, said):
     pod = {"metadata": {"name": "oak"}, "spec": {"containers": [{"resources": {"limits": limits}}]}}
     first, later = (json.dumps({"causes": causes}) for causes in (reports[0], reports[-1]))
