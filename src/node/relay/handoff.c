@@ -2,13 +2,13 @@
 /* Lists the connections in passes, and connects handoff_fsm with gossip and the rules process. */
 #include "relay/handoff.h"
 
-#include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timer.h"
-#include "netfilter/rules_process.h"
+#include "netfilter/freeze_table.h"
 #include "relay/handoff_fsm.h"
 #include "relay/handoff_pace_fsm.h"
+#include "relay/handoff_post.h"
 #include "relay/handoff_remnants.h"
 
 #include <errno.h>
@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REST_NS ((HANDOFF_FREEZE_MS + 1000) * NS_PER_MS)
+#define REST_NS ((FREEZE_MS + 1000) * NS_PER_MS)
 #define SEEK_WAIT_NS NS_PER_SEC /* only the node that has the Pod replies */
 
 enum {
@@ -30,16 +30,10 @@ struct flows {
     struct mono deadline; /* the earliest one */
 };
 
-struct outbox {
-    uint64_t peer;
-    enum handoff_kind kind;
-    struct wr note;
-};
-
 struct handoff {
     struct handoff_checks checks;
     const struct relay_options *options;
-    struct rules_channel *channel;
+    struct handoff_post post;
     struct handoff_fsm fsm;
     struct handoff_pace pace;
     struct handoff_remnants *remnants;
@@ -50,8 +44,6 @@ struct handoff {
 
     struct flows waiting[HANDOFF_ACTIONS]; /* for the rules process */
     struct flows asked;                    /* it works on these */
-    struct outbox *outboxes;
-    size_t outbox_count, outbox_cap;
 
     struct mono pass_began; /* unset: there is none */
     struct mono first_seek; /* since handoff_leave */
@@ -78,57 +70,17 @@ static void flows_done(struct flows *all)
 
 /* --- messages --- */
 
-static uint64_t id_of(const char *node)
-{
-    return hash_text(HASH_START, node);
-}
-
-static const struct known_node *node_with(const struct handoff *h, uint64_t id)
-{
-    MAP_EACH (&membership_peers(h->options->membership)->peers, e) {
-        const struct known_node *n = e->value;
-
-        if (id_of(n->name) == id)
-            return n;
-    }
-    return NULL;
-}
-
-static void outbox_send(const struct handoff *h, struct outbox *o)
-{
-    const struct known_node *to = node_with(h, o->peer);
-
-    if (to != NULL)
-        membership_note(h->options->membership, to->name, o->note.start, o->note.len);
-    wr_done(&o->note);
-}
-
 static void on_send(void *arg, uint64_t peer, enum handoff_kind kind, const struct handoff_flow *f)
 {
     struct handoff *h = arg;
-    struct outbox *o;
-    size_t i = 0;
 
-    while (i < h->outbox_count && (h->outboxes[i].peer != peer || h->outboxes[i].kind != kind))
-        i++;
-    h->outboxes = array_grow(h->outboxes, &h->outbox_cap, i + 1, sizeof(*o));
-    o = &h->outboxes[i];
-    if (i == h->outbox_count) {
-        h->outbox_count++;
-        *o = (struct outbox){peer, kind, wr_growing()};
-        handoff_note_write_head(&o->note, kind, id_of(h->options->node));
-    }
-    handoff_flow_write(&o->note, f);
-    if (o->note.len + HANDOFF_FLOW_MAX > HANDOFF_NOTE_MAX) {
-        outbox_send(h, o);
-        *o = h->outboxes[--h->outbox_count];
-    }
+    handoff_post_send(&h->post, peer, kind, f);
 }
 
 static bool is_dead(void *arg, uint64_t peer)
 {
     const struct handoff *h = arg;
-    const struct known_node *n = node_with(h, peer);
+    const struct known_node *n = handoff_post_find(&h->post, peer);
 
     return n == NULL || !n->is_watched || n->health.state == PEER_DEAD;
 }
@@ -136,7 +88,7 @@ static bool is_dead(void *arg, uint64_t peer)
 static bool has_left(void *arg, uint64_t peer)
 {
     const struct handoff *h = arg;
-    const struct known_node *n = node_with(h, peer);
+    const struct known_node *n = handoff_post_find(&h->post, peer);
 
     return n != NULL && relay_member_has_left(h->options->membership, n->name);
 }
@@ -145,7 +97,7 @@ bool handoff_heard(struct handoff *h, const uint8_t *bytes, size_t len)
 {
     struct handoff_note note;
     const int r = handoff_note_read(&note, rd_from(bytes, len));
-    const struct known_node *from = r == 0 ? node_with(h, note.sender) : NULL;
+    const struct known_node *from = r == 0 ? handoff_post_find(&h->post, note.sender) : NULL;
 
     if (from != NULL && note.kind == HANDOFF_REMAINS)
         handoff_remnants_heard(h->remnants, from->name, &note);
@@ -167,19 +119,7 @@ bool handoff_heard(struct handoff *h, const uint8_t *bytes, size_t len)
 
 static void ask(struct handoff *h, struct handoff_request *q, rules_reply_fn fn)
 {
-    CLEANUP(wr_done) struct wr w = wr_growing();
-    const struct relay_links *links = h->checks.links;
-
-    for (size_t i = 0; i < links->count && q->link_count < HANDOFF_LINKS_MAX; i++) {
-        size_t k = 0;
-
-        while (k < q->link_count && strcmp(q->links[k], links->items[i]->name) != 0)
-            k++;
-        memcpy(q->links[k], links->items[i]->name, IFNAMSIZ);
-        q->link_count += k == q->link_count;
-    }
-    handoff_request_write(&w, q);
-    rules_channel_ask(h->channel, &w, fn, h);
+    handoff_post_ask(&h->post, q, fn, h);
 }
 
 static void on_act(void *arg, enum handoff_action action, const struct handoff_flow *f,
@@ -311,7 +251,7 @@ static void seek(struct handoff *h, const struct handoff_flow *f)
         return;
     h->first_seek = mono_earlier(h->first_seek, mono_now());
     for (size_t i = handoff_checks_peers(&h->checks, peers); i-- > 0;)
-        on_send(h, id_of(peers[i]), HANDOFF_SEEK, f);
+        on_send(h, handoff_id_of(peers[i]), HANDOFF_SEEK, f);
 }
 
 static void offer_some(struct handoff *h)
@@ -337,10 +277,10 @@ static void offer_some(struct handoff *h)
             seek(h, f);
         if (f->result == HANDOFF_OK && is_late)
             f->result = HANDOFF_NO_TIME;
-        if (f->result == HANDOFF_OK && handoff_fsm_is_silent(&h->fsm, id_of(node)))
+        if (f->result == HANDOFF_OK && handoff_fsm_is_silent(&h->fsm, handoff_id_of(node)))
             f->result = HANDOFF_NO_ANSWER;
         if (f->result == HANDOFF_OK)
-            handoff_fsm_offer(&h->fsm, mono_now(), id_of(node), f);
+            handoff_fsm_offer(&h->fsm, mono_now(), handoff_id_of(node), f);
         else
             h->results[f->result]++;
     }
@@ -356,8 +296,7 @@ static void on_work(void *arg)
 
     offer_some(h);
     act(h);
-    while (h->outbox_count > 0)
-        outbox_send(h, &h->outboxes[--h->outbox_count]);
+    handoff_post_flush(&h->post);
     if (h->fsm.items.count > 0 && !timer_is_pending(&h->tick))
         timer_in(&h->tick, HANDOFF_TICK_NS);
     timer_in(&h->rest, REST_NS);
@@ -450,7 +389,7 @@ struct handoff *handoff_new(const struct handoff_checks *checks)
 
     h->checks = *checks;
     h->options = checks->options;
-    h->channel = rules_process_channel(RULES_HANDOFF);
+    h->post = (struct handoff_post){.options = checks->options, .links = checks->links};
     h->remnants = handoff_remnants_new(&h->checks);
     h->fsm.hooks = (struct handoff_hooks){on_send, on_act, on_ended, is_dead, has_left, h};
     evutil_secure_rng_get_bytes(&h->attempt,
@@ -464,7 +403,7 @@ struct handoff *handoff_new(const struct handoff_checks *checks)
 
 struct handoff *handoff_free(struct handoff *h)
 {
-    rules_channel_end(h->channel);
+    rules_channel_end(rules_process_channel(RULES_HANDOFF));
     timer_stop(&h->work);
     timer_stop(&h->tick);
     timer_stop(&h->next_pass);
@@ -477,9 +416,7 @@ struct handoff *handoff_free(struct handoff *h)
         flows_done(&h->waiting[i]);
     flows_done(&h->asked);
     flows_done(&h->listed);
-    while (h->outbox_count > 0)
-        wr_done(&h->outboxes[--h->outbox_count].note);
-    free(h->outboxes);
+    handoff_post_done(&h->post);
     free(h);
     return NULL;
 }

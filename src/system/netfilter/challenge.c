@@ -2,9 +2,9 @@
 #include "netfilter/challenge.h"
 
 #include "base/fd.h"
-#include "net/sysctl.h"
 #include "netfilter/conntrack.h"
 #include "netfilter/relay_round.h"
+#include "netfilter/tcp_entry.h"
 
 #include <linux/netfilter/nf_conntrack_tcp.h>
 #include <poll.h>
@@ -21,34 +21,25 @@ bool challenge_suits(const struct tcp_entry *e)
 static void send_syn(struct mnl_socket *nl, struct tcp_entry e, uint32_t timeout_s)
 {
     CLEANUP(fd_closep) int fd = relay_nudge_open(e.from.ip.family);
-    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
 
     e.expires_s = timeout_s;
-    tcp_entry_write_timeout(&w, &e);
-    if (netlink_exchange(nl, &w, NULL, NULL) == 0)
+    if (tcp_entry_change(nl, tcp_entry_write_timeout, &e) == 0)
         relay_challenge_send(fd, &(struct relay_flow){.client = e.from.ip,
                                                       .service = e.to.ip,
                                                       .client_port = e.from.port,
                                                       .service_port = e.to.port});
 }
 
-static void on_entry(void *arg, const struct nlmsghdr *message)
-{
-    (void)tcp_entry_decode(arg, netlink_payload(message, 0)); /* else it has no timeout */
-}
-
 static uint32_t timeout_of(struct mnl_socket *nl, const struct tcp_entry *e)
 {
-    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
-    struct tcp_entry now = {0};
+    struct tcp_entry now;
 
-    tcp_entry_write_get(&w, e);
-    return netlink_exchange(nl, &w, on_entry, &now) == 0 ? now.expires_s : 0;
+    return tcp_entry_find(nl, e->from, e->to, &now) == 0 ? now.expires_s : 0;
 }
 
 void challenge_all(struct mnl_socket *nl, struct challenge *all, size_t count)
 {
-    const uint32_t full_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_established", 86400);
+    const uint32_t full_s = conntrack_established_s();
     const uint32_t short_s = full_s - full_s / 8;
 
     for (size_t i = 0; i < count; i++)

@@ -195,7 +195,7 @@ int conntrack_delete_closed(struct ip *ips, size_t count, netlink_fn other, void
         return -errno;
     s.time_wait_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_time_wait", 120);
     s.close_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_close", 10);
-    s.established_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_established", 86400);
+    s.established_s = conntrack_established_s();
     s.is_liberal = sysctl_digit(CONNTRACK_SYSCTL "tcp_be_liberal") == '1';
     qsort(ips, count, sizeof(*ips), ip_cmp_ptr);
     return conntrack_each(sweep_entry, &s);
@@ -204,4 +204,9 @@ int conntrack_delete_closed(struct ip *ips, size_t count, netlink_fn other, void
 bool conntrack_adopts_connections(void)
 {
     return !sysctl_is_off(CONNTRACK_SYSCTL "tcp_loose");
+}
+
+uint32_t conntrack_established_s(void)
+{
+    return sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_established", 86400);
 }

@@ -25,7 +25,6 @@ enum handoff_step {
 enum { HANDOFF_STEPS = HANDOFF_NUDGE + 1 };
 
 enum {
-    HANDOFF_FREEZE_MS = 15000, /* a speaker that is killed at the worst moment restarts within it */
     HANDOFF_LIST_MAX = 100000, /* in one list; as many again that cannot be offered */
     HANDOFF_LINKS_MAX = 32,
 };

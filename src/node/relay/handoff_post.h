@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Sends lists of connections to other speakers, and to the rules process. */
+#pragma once
+
+#include "netfilter/rules_process.h"
+#include "relay/handoff_note_wire.h"
+#include "relay/relay_members.h"
+
+struct handoff_outbox;
+
+/* Set the first two members, and leave the rest zero. */
+struct handoff_post {
+    const struct relay_options *options;
+    const struct relay_links *links;
+
+    struct handoff_outbox *outboxes;
+    size_t count, cap;
+};
+
+void handoff_post_done(struct handoff_post *p);
+
+uint64_t handoff_id_of(const char *node); /* messages name their sender by it */
+const struct known_node *handoff_post_find(const struct handoff_post *p, uint64_t id); /* or NULL */
+
+/* Adds the connection to a message, which leaves when it is full or at the next flush. */
+void handoff_post_send(struct handoff_post *p, uint64_t peer, enum handoff_kind kind,
+                       const struct handoff_flow *f);
+void handoff_post_flush(struct handoff_post *p);
+
+/* Adds the links to the request. The rest is as with rules_channel_ask. */
+void handoff_post_ask(const struct handoff_post *p, struct handoff_request *q, rules_reply_fn fn,
+                      void *arg);

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Drops the packets of a frozen flow that belong to no conntrack entry. They would create one that
+ * conflicts with ours, or make the Pod reset the connection. All others pass, so a connection
+ * continues as soon as it has an entry again, and nothing has to end the freeze.
+ *
+ * Keys with ports and keys without them have separate tables.
+ */
+#pragma once
+
+#include "netfilter/flow_keys.h"
+
+enum { FREEZE_MS = 15000 }; /* a speaker that is killed at the worst moment restarts within it */
+
+/* Sets the set and the timeout of the keys. Returns 0 or -errno. */
+int freeze_table_add(struct mnl_socket *nl, const char *owner, struct flow_keys *k);
+void freeze_table_delete(struct mnl_socket *nl, const char *owner, bool has_ports);
