@@ -202,6 +202,12 @@ def test_masquerade_bit(bit, variable):
     assert {e["name"]: e.get("value") for e in env}.get("STEELLB_MASQUERADE_BIT") == variable
 
 
+@pytest.mark.parametrize("protects, variable", [(True, None), (False, "false")])
+def test_protect_connections(protects, variable):
+    env = container(one(chart(OURS, {"speaker": {"protectConnections": protects}}), "DaemonSet"))["env"]
+    assert {e["name"]: e.get("value") for e in env}.get("STEELLB_PROTECT_CONNECTIONS") == variable
+
+
 def test_net_admin_in_the_manifests():
     assert net_admin_features(kustomize("full")) == {"NET_ADMIN", AVOID, FORWARD}
     assert not net_admin_features(kustomize("layer2"))

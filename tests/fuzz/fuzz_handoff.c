@@ -15,8 +15,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     struct handoff_note note;
     struct tcp_entry entry;
 
-    if (tcp_entry_decode(&entry, rd_from(bytes, len)))
+    if (tcp_entry_decode(&entry, rd_from(bytes, len))) {
         tcp_entry_write_create(&request, &entry);
+        tcp_entry_write_tag(&request, &entry);
+        tcp_entry_write_bypass(&request, &entry);
+    }
     if (handoff_note_read(&note, rd_from(bytes, len)) < 0)
         return 0;
     handoff_note_write_head(&w, note.kind, note.sender);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Input: a hello of another speaker, or the attributes of a reply of the kernel. */
+#include "netfilter/relay_opened.h"
 #include "relay/relay_wire.h"
 
 #include "fuzz.h"
@@ -33,6 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     uint8_t out[RELAY_HELLO_MAX];
     struct wr w = wr_to(out, sizeof(out));
     struct rd r = rd_from(bytes, len);
+    CLEANUP(wr_done) struct wr opened = wr_growing();
     struct relay_echo echoes[2];
     struct relay_hello h;
 
@@ -42,6 +44,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     relay_map_read(r, read_pair, NULL);
     (void)relay_echoes_read(echoes, ARRAY_SIZE(echoes), r, IP_V4);
     (void)relay_echoes_read(echoes, ARRAY_SIZE(echoes), r, IP_V6);
+    (void)relay_opened_read(&opened, r, IP_V4, (struct mono){NS_PER_SEC});
+    (void)relay_opened_read(&opened, r, IP_V6, (struct mono){NS_PER_SEC});
     if (relay_hello_read(&h, &r) < 0)
         return 0;
     relay_hello_write(&w, &h);

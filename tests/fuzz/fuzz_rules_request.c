@@ -83,7 +83,7 @@ static bool write_back(struct wr *w, enum rules_job job, struct rd r, struct are
         held_request_write(w, &held);
     if (job == RULES_COUNT && ips_request_read(&ips, &count, r, a))
         ips_request_write(w, ips, count);
-    if (job == RULES_HANDOFF && handoff_request_read(&handoff, r, a))
+    if (job >= RULES_HANDOFF && handoff_request_read(&handoff, r, a))
         handoff_request_write(w, &handoff);
     return w->len > 0;
 }

@@ -3,6 +3,7 @@
 import contextlib
 import pathlib
 import socket
+import struct
 import threading
 
 from lab.folder import NAMESPACE, PATIENCE, endpoints, node
@@ -78,6 +79,18 @@ class Spread(Site):
 
 def drop(site, name, match, hook="input"):
     site.net.run(name, "nft", "-f", "-", stdin=f"table inet wall {{ chain c {{ type filter hook {hook} priority 0; {match} drop; }}; }}")
+
+
+def block_gossip(site, name):
+    """The node seems dead to the others, but still forwards."""
+    site.net.run(name, "nft", "-f", "-", stdin="""table inet wall {
+        chain a { type filter hook input priority 0; th dport 7946-7947 drop; }
+        chain b { type filter hook output priority 0; th dport 7946-7947 drop; }\n}\n""")
+
+
+def flush_conntrack(site, name):
+    with InNamespace(site.net._name(name)), socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, 12) as netfilter:
+        netfilter.send(struct.pack("IHHIII", 20, 0x102, 1, 0, 0, 0))  # IPCTNL_MSG_CT_DELETE without a tuple
 
 
 def pass_again(site, name):

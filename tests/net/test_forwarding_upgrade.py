@@ -8,6 +8,7 @@ from lab import netns
 from lab.earlier import program_of
 from lab.folder import NODES, PATIENCE, binary
 from lab.forwarding import Site, broken
+from lab.spread import Spread, block_gossip, busy, pass_again
 
 pytestmark = [pytest.mark.portability, pytest.mark.skipif(bool(netns.missing(("ip", "nft"))), reason="needs ip, nft and root")]
 
@@ -28,17 +29,54 @@ def test_no_connection_breaks(net, commit):
     with Site(net, FOUR) as site:
         site.start(program=earlier)
         site.until_active()
-        busy = batch()
+        active = batch()
         for program in binary(), earlier:
             for name, other in zip(FOUR, FOUR[1:] + FOUR[:1], strict=True):
                 while_down, at_start, afterwards = batch(), batch(), batch()
                 site.processes[name].terminate()
                 assert site.processes[name].wait(PATIENCE) == 0
-                check(busy + while_down, other)
+                check(active + while_down, other)
                 site.start(name, program=program)
-                check(busy + at_start, name)
+                check(active + at_start, name)
                 site.until_active()
-                check(busy + afterwards, other)
+                check(active + afterwards, other)
+
+
+def test_shadows_come_and_go_with_the_release(net):
+    """Some connections are adopted between the upgrade and the rollback. The outage after the rollback must adopt none."""
+    def replace(name, program):
+        site.stop(name, deletes_pod=True)
+        site.start(name, program=program)
+        site.until_active()
+
+    def outage():
+        block_gossip(site, "oak")
+        time.sleep(3)
+        pass_again(site, "oak")
+        site.until_active()
+
+    def protection(name):
+        return site.status(name)["protection"]
+
+    earlier = str(program_of("6248495e"))
+    with Spread(net, NODES, ["fir"]) as site:
+        site.start(program=earlier)
+        site.until_active()
+        first = site.open_through("oak")
+        with busy(first):
+            for name in NODES:
+                replace(name, binary())
+            site.until_status("oak", lambda status: status["protection"]["protected"] == len(first))
+            outage()
+        second = site.open_through("oak")
+        with busy(first + second):
+            site.until_status("oak", lambda status: status["protection"]["protected"] == len(second))
+            replace("oak", earlier)
+            outage()
+            assert protection("fir")["adopted"] == len(first)
+            replace("elm", earlier)
+            replace("fir", earlier)
+        assert broken(first + second, 20000) == 0
 
 
 def test_the_earlier_release_finds_all_peers_in_the_kernel(net):

@@ -297,6 +297,24 @@ class Served:
                 assert sum(not request(connection) for connection in connections) == 0
         self.until_settled()
 
+    def check_deaths(self):
+        """Each node without the only Pod dies in turn, and returns without its conntrack entries."""
+        self.until_forwarding(None)
+        self.place_single(NODES[-1])
+        self.until_settled()
+        with contextlib.ExitStack() as stack:
+            connections = self.open_to_single(stack, 200)
+            time.sleep(3)  # a younger connection may end
+            for i, node in enumerate(NODES[:-1], 1):  # a connection carries only one request
+                with self.cut_off(node):
+                    with InNamespace(self.net._name(node)), socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETFILTER) as s:
+                        s.send(FLUSH_CONNTRACK)
+                    time.sleep(OFF_S)
+                    assert sum(not request(connection) for connection in connections[i::len(NODES)]) == 0
+                self.until_settled()
+                self.until_forwarding(None)
+            assert sum(not request(connection) for connection in connections[::len(NODES)]) == 0
+
     def check_steering(self):
         """Two Local Services with Pods on different nodes share an IP."""
         [home] = self.pods("single").values()

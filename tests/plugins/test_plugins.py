@@ -121,6 +121,12 @@ def test_drained_nodes_can_reboot(served):
     served.check_reboots()
 
 
+def test_open_connections_survive_deaths(served):
+    if not served.lab.proxy_mode:
+        pytest.skip("connections are not forwarded with Cilium")
+    served.check_deaths()
+
+
 def test_services_with_different_pods_share_an_ip(served):
     if not served.lab.proxy_mode:
         pytest.skip("connections are not forwarded with Cilium")

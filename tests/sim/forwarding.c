@@ -207,6 +207,12 @@ const struct handoff_report *relay_handoff(const struct relay *r)
     return NULL;
 }
 
+const struct shadows *relay_shadows(const struct relay *r)
+{
+    (void)r;
+    return NULL;
+}
+
 void relay_on_leave(struct relay *r, struct mono deadline)
 {
     (void)r;

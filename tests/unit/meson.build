@@ -87,6 +87,7 @@ foreach name, deps : {
   'relay/relay_fsm': [relay],
   'relay/relay_shares': [relay],
   'relay/relay_wire': [relay],
+  'relay/shadow_fsm': [relay],
   'monitor/service_sample': [monitor],
   'status/bgp_reply': [peering_bench, decide_fixture, status],
   'monitor/conflict_probes': [fake_hosts, monitor],

@@ -253,6 +253,8 @@ speaker:
   forwardConnections: true
   # [steellb] Also keep long UDP flows on their Pod when their traffic moves. They then pause for about 4 s when their node dies.
   forwardUDP: false
+  # [steellb] Set it to false to turn off only the part of connection forwarding that lets TCP connections survive their entry node's death.
+  protectConnections: true
   # [steellb] Set it to false to turn off only dead-node avoidance.
   avoidDeadNodes: true
   # [steellb] kube-proxy's masqueradeBit, from 0 to 31. Packets that avoid a dead node get this bit in their mark (14 is the mark 0x4000).

@@ -686,6 +686,23 @@ static void add_rules(struct text *out, const json_t *rules)
     }
 }
 
+static void add_protection(struct text *out, const json_t *protection)
+{
+    const json_t *reasons = json_object_get(protection, "reasons");
+
+    if (json_is_true(json_object_get(protection, "active")))
+        text_printf(out, "connections that would survive this node's death: %lld; others: %lld\n",
+                    json_integer_value(json_object_get(protection, "protected")),
+                    json_integer_value(json_object_get(protection, "unprotected")));
+    else if (protection != NULL)
+        text_printf(out, "no connection would survive this node's death: %s\n",
+                    json_member_text(protection, "reason"));
+    for (size_t i = 0; i < json_array_size(reasons); i++)
+        text_printf(out, "  %lld: %s\n",
+                    json_integer_value(json_object_get(json_array_get(reasons, i), "count")),
+                    json_member_text(json_array_get(reasons, i), "reason"));
+}
+
 /* A node can be able to forward while the feature is inactive, because that takes all nodes. */
 static void add_connection_forwarding(struct text *out, const json_t *status)
 {
@@ -701,6 +718,7 @@ static void add_connection_forwarding(struct text *out, const json_t *status)
     else if (forwarding != NULL)
         text_printf(out, "connection forwarding is not active: %s\n",
                     json_member_text(forwarding, "reason"));
+    add_protection(out, json_object_get(forwarding, "protection"));
 }
 
 static void add_med_failover(struct text *out, const json_t *bgp)

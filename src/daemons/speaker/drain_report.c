@@ -153,7 +153,7 @@ static json_t *report_of(const struct speaker *sp, const struct node *node)
         json_array_append_new(
             dependents,
             json_pack("{s:s, s:s, s:s}", "kind", "connections", "text",
-                      "the open connections would break", "remedy",
+                      "the open connections can break", "remedy",
                       "wait until they are handed off or closed, or restart their Pods"));
     for (enum dependency on = 0; (int)on < DEPENDENCIES; on++) {
         if (d.services[on].count > 0)

@@ -262,6 +262,7 @@ static int open_announcer(struct speaker *sp, struct err *err)
         .address_features = address_features(o),
         .forwards_connections = o->forwards_connections,
         .forwards_udp = o->forwards_udp,
+        .protects_connections = o->protects_connections,
         .skips_host_addresses = true,
         .proxy_wait_ns = o->proxy_wait_ns,
         .probe_memory = speaker_responses(sp),

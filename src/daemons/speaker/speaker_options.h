@@ -20,6 +20,7 @@ struct speaker_options {
     bool shares_path_mtu; /* --share-path-mtu */
     bool return_path;     /* peering_options */
     bool answers_ping, avoids_dead_nodes, forwards_connections, forwards_udp, drains_on_cordon;
+    bool protects_connections;
     bool seccomp; /* install net/syscall_filter */
     int64_t port, health_port;
     struct tls_identity_options tls; /* of the metrics */

@@ -435,8 +435,8 @@ static void on_members(void *arg)
     if (a->reachability != NULL)
         reachability_on_members(a->reachability);
     handover_on_members(a->handover);
+    relay_on_members(a->relay); /* before any frame attracts traffic */
     l2_on_members(a->l2);
-    relay_on_members(a->relay);
     decide_again(a);
 }
 

@@ -102,6 +102,7 @@ struct announcer_options {
     unsigned address_features; /* enum address_feature; 0: no table of nftables */
     bool forwards_connections; /* relay/relay.h; needs the membership */
     bool forwards_udp;         /* as a part of that */
+    bool protects_connections; /* likewise */
     bool skips_host_addresses; /* skips addresses that other processes of this host serve:
                             net/held_addresses.h */
     struct monitor_memory probe_memory;

@@ -145,6 +145,7 @@ void announcer_open_relay(struct announcer *a, void (*changed)(void *arg))
         .base = a->options.base,
         .node = a->options.node,
         .forwards_udp = a->options.forwards_udp,
+        .protects = a->options.protects_connections,
         .membership = a->membership,
         .interfaces = l2_interfaces(a->l2),
         .each_address = each_address,

@@ -11,7 +11,6 @@
 #include "relay/handoff_post.h"
 #include "relay/handoff_remnants.h"
 
-#include <errno.h>
 #include <event2/util.h>
 #include <stdlib.h>
 #include <string.h>
@@ -80,7 +79,7 @@ static void on_send(void *arg, uint64_t peer, enum handoff_kind kind, const stru
 static bool is_dead(void *arg, uint64_t peer)
 {
     const struct handoff *h = arg;
-    const struct known_node *n = handoff_post_find(&h->post, peer);
+    const struct known_node *n = handoff_node_with(h->options->membership, peer);
 
     return n == NULL || !n->is_watched || n->health.state == PEER_DEAD;
 }
@@ -88,31 +87,26 @@ static bool is_dead(void *arg, uint64_t peer)
 static bool has_left(void *arg, uint64_t peer)
 {
     const struct handoff *h = arg;
-    const struct known_node *n = handoff_post_find(&h->post, peer);
+    const struct known_node *n = handoff_node_with(h->options->membership, peer);
 
     return n != NULL && relay_member_has_left(h->options->membership, n->name);
 }
 
-bool handoff_heard(struct handoff *h, const uint8_t *bytes, size_t len)
+void handoff_heard(struct handoff *h, struct handoff_note *note, const char *from)
 {
-    struct handoff_note note;
-    const int r = handoff_note_read(&note, rd_from(bytes, len));
-    const struct known_node *from = r == 0 ? handoff_post_find(&h->post, note.sender) : NULL;
-
-    if (from != NULL && note.kind == HANDOFF_REMAINS)
-        handoff_remnants_heard(h->remnants, from->name, &note);
-    if (from == NULL || !membership_has_key(h->options->membership))
-        return r != -ENOMSG;
-    for (size_t i = 0; i < note.count; i++) {
-        if (note.kind == HANDOFF_OFFER)
-            note.flows[i].result = handoff_checks_take(&h->checks, &note.flows[i], from->name);
-        if (note.kind == HANDOFF_HERE &&
-            handoff_checks_on_found(&h->checks, note.flows[i].pod.ip, from->name))
+    if (note->kind == HANDOFF_REMAINS)
+        handoff_remnants_heard(h->remnants, from, note);
+    if (!membership_has_key(h->options->membership))
+        return;
+    for (size_t i = 0; i < note->count; i++) {
+        if (note->kind == HANDOFF_OFFER)
+            note->flows[i].result = handoff_checks_take(&h->checks, &note->flows[i], from);
+        if (note->kind == HANDOFF_HERE &&
+            handoff_checks_on_found(&h->checks, note->flows[i].pod.ip, from))
             handoff_hurry(h);
-        handoff_fsm_on_note(&h->fsm, note.sender, note.kind, &note.flows[i]);
+        handoff_fsm_on_note(&h->fsm, note->sender, note->kind, &note->flows[i]);
     }
     timer_soon(&h->work);
-    return true;
 }
 
 /* --- the rules process --- */

@@ -9,6 +9,7 @@
 #pragma once
 
 #include "relay/handoff_checks.h"
+#include "relay/handoff_note_wire.h"
 
 struct handoff;
 
@@ -30,8 +31,7 @@ void handoff_leave(struct handoff *h, struct mono deadline);
 /* After handoff_leave, when the traffic has moved away. Calls `done` later, but before the
  * deadline. */
 void handoff_finish(struct handoff *h, void (*done)(void *arg), void *arg);
-/* Handles a member's message. Returns false if it is of another kind. */
-bool handoff_heard(struct handoff *h, const uint8_t *bytes, size_t len);
+void handoff_heard(struct handoff *h, struct handoff_note *note, const char *from);
 
 void handoff_log_remaining(const struct handoff *h); /* what a power-off would break */
 const struct handoff_report *handoff_report(const struct handoff *h);

@@ -215,3 +215,35 @@ enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct h
         return HANDOFF_NO_ENDPOINT;
     return check_route(c, f->client.ip, from, has_left, &(struct ip){0});
 }
+
+enum handoff_result handoff_checks_shadow(struct handoff_checks *c, struct handoff_flow *f,
+                                          const char **ret_node)
+{
+    const char *node;
+
+    refresh(c);
+    node = node_of(c, f->pod.ip);
+    if (node == NULL)
+        return HANDOFF_NO_ENDPOINT;
+    if (str_eq(node, c->options->node))
+        return HANDOFF_LOCAL_POD;
+    *ret_node = node;
+    return check_route(c, f->client.ip, node, true, &f->via);
+}
+
+/* The entry node may only seem dead. So replies may use another link only if they did so before. */
+enum handoff_result handoff_checks_keep(struct handoff_checks *c, const struct handoff_flow *f,
+                                        const char *from)
+{
+    enum handoff_result result;
+    struct ip via = {0};
+
+    refresh(c);
+    if (!ip_list_has(c->addresses, f->service.ip) ||
+        !str_eq(node_of(c, f->pod.ip), c->options->node))
+        return HANDOFF_NO_ENDPOINT;
+    result = check_route(c, f->client.ip, from, false, &via);
+    return result == HANDOFF_NO_ROUTE && ip_eq(via, f->via)
+               ? check_route(c, f->client.ip, from, true, &via)
+               : result;
+}

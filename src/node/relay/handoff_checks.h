@@ -32,6 +32,12 @@ enum handoff_result handoff_checks_give(struct handoff_checks *c, struct handoff
 enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct handoff_flow *f,
                                         const char *from);
 
+/* The same two for shadows.h. The first one sets *ret_node whenever the Pod is on another node. */
+enum handoff_result handoff_checks_shadow(struct handoff_checks *c, struct handoff_flow *f,
+                                          const char **ret_node);
+enum handoff_result handoff_checks_keep(struct handoff_checks *c, const struct handoff_flow *f,
+                                        const char *from);
+
 /* The peers that understand all messages, and have not left. The names last until the next round.
  */
 size_t handoff_checks_peers(const struct handoff_checks *c, const char *ret[RELAY_PEERS_MAX]);

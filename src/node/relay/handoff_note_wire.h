@@ -16,8 +16,10 @@ enum handoff_kind {
     HANDOFF_SEEK,     /* to all peers: which of them has the Pod of this connection? */
     HANDOFF_HERE,     /* the reply of that one */
     HANDOFF_REMAINS,  /* handoff_remnants.h */
+    HANDOFF_SHADOW,   /* shadows.h */
+    HANDOFF_SHADOWED, /* the reply */
 };
-enum { HANDOFF_KINDS = HANDOFF_REMAINS + 1 };
+enum { HANDOFF_KINDS = HANDOFF_SHADOWED + 1 };
 
 enum { HANDOFF_NOTE_MAX = 512, HANDOFF_NOTE_FLOWS = HANDOFF_NOTE_MAX / HANDOFF_FLOW_MIN };
 

@@ -26,9 +26,9 @@ uint64_t handoff_id_of(const char *node)
     return hash_text(HASH_START, node);
 }
 
-const struct known_node *handoff_post_find(const struct handoff_post *p, uint64_t id)
+const struct known_node *handoff_node_with(const struct membership *m, uint64_t id)
 {
-    MAP_EACH (&membership_peers(p->options->membership)->peers, e) {
+    MAP_EACH (&membership_peers(m)->peers, e) {
         const struct known_node *n = e->value;
 
         if (handoff_id_of(n->name) == id)
@@ -39,7 +39,7 @@ const struct known_node *handoff_post_find(const struct handoff_post *p, uint64_
 
 static void outbox_send(const struct handoff_post *p, struct handoff_outbox *o)
 {
-    const struct known_node *to = handoff_post_find(p, o->peer);
+    const struct known_node *to = handoff_node_with(p->options->membership, o->peer);
 
     if (to != NULL)
         membership_note(p->options->membership, to->name, o->note.start, o->note.len);
@@ -88,5 +88,6 @@ void handoff_post_ask(const struct handoff_post *p, struct handoff_request *q, r
         q->link_count += k == q->link_count;
     }
     handoff_request_write(&w, q);
-    rules_channel_ask(rules_process_channel(RULES_HANDOFF), &w, fn, arg);
+    rules_channel_ask(rules_process_channel(q->step == SHADOW_LIST ? RULES_LISTING : RULES_HANDOFF),
+                      &w, fn, arg);
 }

@@ -20,7 +20,7 @@ struct handoff_post {
 void handoff_post_done(struct handoff_post *p);
 
 uint64_t handoff_id_of(const char *node); /* messages name their sender by it */
-const struct known_node *handoff_post_find(const struct handoff_post *p, uint64_t id); /* or NULL */
+const struct known_node *handoff_node_with(const struct membership *m, uint64_t id); /* or NULL */
 
 /* Adds the connection to a message, which leaves when it is full or at the next flush. */
 void handoff_post_send(struct handoff_post *p, uint64_t peer, enum handoff_kind kind,

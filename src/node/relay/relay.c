@@ -8,8 +8,10 @@
 #include "netfilter/closed_flows.h"
 #include "netfilter/rules_process.h"
 #include "relay/handoff.h"
+#include "relay/handoff_post.h"
 #include "relay/other_proxy.h"
 #include "relay/relay_members.h"
+#include "relay/shadows.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -28,6 +30,7 @@ struct relay {
     struct relay_members members;
     struct closed_flows closed;
     struct handoff *handoff;
+    struct shadows *shadows;
     struct timer next_round;
     struct mono round_began;
     struct mono restless_until;
@@ -69,6 +72,7 @@ static void need_link(void *arg, const struct interface *i, struct ip ip)
     l = r->links.items[k];
     l->shares = r->shares;
     l->round.table.forwards_udp = r->options.forwards_udp;
+    l->round.table.notes_opened = r->shadows != NULL;
     if (mono_before(l->needed, r->surveyed))
         l->test_to = ip;
     l->needed = r->surveyed;
@@ -172,6 +176,11 @@ static void hurry(struct relay *r)
     timer_in(&r->next_round, 0);
 }
 
+static void hurry_for_shadows(void *arg)
+{
+    hurry(arg);
+}
+
 static void end_round(struct relay *r)
 {
     const struct mono now = mono_now();
@@ -197,6 +206,7 @@ static void end_round(struct relay *r)
         timer_in(&r->next_round, pause_ns);
     if (!r->members.is_leaving)
         report(r, now, obstacle);
+    shadows_on_round(r->shadows);
 }
 
 /* The replies come in the order of the links. */
@@ -217,6 +227,8 @@ static void on_reply(void *arg, int result, struct rd rest)
     if ((*l)->round.moved.count > 0)
         stir(r);
     ip_list_done(&(*l)->round.moved);
+    shadows_on_link(r->shadows, *l);
+    wr_done(&(*l)->round.opened);
     if ((*l)->has_table && !had_table) {
         r->members.replies_due = mono_add(mono_now(), GRACE_NS);
         relay_members_hurry(&r->members, mono_now());
@@ -328,6 +340,7 @@ void relay_on_members(struct relay *r)
 {
     if (r == NULL || !r->is_started)
         return;
+    shadows_on_members(r->shadows);
     relay_members_hurry(&r->members, mono_now());
     hurry(r);
 }
@@ -413,6 +426,21 @@ void relay_heard_parting(struct relay *r, const uint8_t *bytes, size_t len)
         (void)relay_heard(r, bytes, len); /* other kinds of message no longer count */
 }
 
+/* Returns false for another kind of message. */
+static bool hear_connections(struct relay *r, struct rd bytes)
+{
+    struct handoff_note note;
+    const int result = handoff_note_read(&note, bytes);
+    const struct known_node *from =
+        result == 0 ? handoff_node_with(r->options.membership, note.sender) : NULL;
+
+    if (from != NULL && note.kind >= HANDOFF_SHADOW)
+        shadows_heard(r->shadows, &note);
+    else if (from != NULL)
+        handoff_heard(r->handoff, &note, from->name);
+    return result != -ENOMSG;
+}
+
 bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len)
 {
     struct rd rd = rd_from(bytes, len);
@@ -421,7 +449,7 @@ bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len)
 
     if (r != NULL && result == 0 && relay_members_on_hello(&r->members, mono_now(), &hello))
         hurry(r);
-    return result != -ENOMSG || (r != NULL && handoff_heard(r->handoff, bytes, len));
+    return result != -ENOMSG || (r != NULL && hear_connections(r, rd_from(bytes, len)));
 }
 
 const char *relay_obstacle(const struct relay *r)
@@ -553,6 +581,11 @@ const struct handoff_report *relay_handoff(const struct relay *r)
     return handoff_report(r->handoff);
 }
 
+const struct shadows *relay_shadows(const struct relay *r)
+{
+    return r->shadows;
+}
+
 struct closed_flows *relay_closed_flows(struct relay *r)
 {
     return &r->closed;
@@ -561,14 +594,16 @@ struct closed_flows *relay_closed_flows(struct relay *r)
 struct relay *relay_new(const struct relay_options *options)
 {
     struct relay *r = xcalloc(1, sizeof(*r));
+    const struct handoff_checks checks = {
+        .options = &r->options, .links = &r->links, .addresses = &r->addresses};
 
     r->options = *options;
     r->proxies = other_proxy_new();
     r->channel = rules_process_channel(RULES_RELAY);
     r->obstacle = xstrdup("the speaker has no configuration yet");
     r->members = (struct relay_members){.options = &r->options, .links = &r->links};
-    r->handoff = handoff_new(&(struct handoff_checks){
-        .options = &r->options, .links = &r->links, .addresses = &r->addresses});
+    r->handoff = handoff_new(&checks);
+    r->shadows = shadows_new(&checks, &r->members, hurry_for_shadows, r);
     closed_flows_init(&r->closed, options->base);
     timer_init(&r->next_round, options->base, LOOP_PRIORITY_USUAL, begin_round, r);
     return r;
@@ -580,6 +615,7 @@ struct relay *relay_free(struct relay *r)
         return NULL;
     rules_channel_end(r->channel);
     handoff_free(r->handoff);
+    shadows_free(r->shadows);
     closed_flows_done(&r->closed);
     timer_stop(&r->next_round);
     for (size_t i = 0; i < r->links.count; i++)

@@ -14,6 +14,7 @@
 struct closed_flows;
 struct handoff_report;
 struct relay;
+struct shadows;
 
 typedef void (*relay_ip_fn)(void *fn_arg, struct ip ip);
 typedef void (*relay_link_fn)(void *fn_arg, const struct interface *link, struct ip ip);
@@ -23,6 +24,7 @@ struct relay_options {
     struct event_base *base;
     const char *node; /* ours */
     bool forwards_udp;
+    bool protects; /* relay/shadows.h */
     struct membership *membership;
     const struct interfaces *interfaces;
     void (*each_address)(void *arg, relay_ip_fn fn, void *fn_arg); /* our IPs that no node has */
@@ -98,4 +100,5 @@ const struct relay_link *relay_link_at(const struct relay *r, size_t i); /* NULL
 const struct ip_list *relay_addresses(const struct relay *r); /* the forwarded IPs, sorted */
 const char *relay_other_proxy(const struct relay *r);         /* other_proxy_find */
 const struct handoff_report *relay_handoff(const struct relay *r);
+const struct shadows *relay_shadows(const struct relay *r); /* NULL: they are off */
 struct closed_flows *relay_closed_flows(struct relay *r);

@@ -15,7 +15,8 @@
 #define HOLD_MIN_NS (100 * NS_PER_MS)    /* a search skips peers if their order changes under it */
 #define HOLD_LEFT_NS (4 * NS_PER_SEC)    /* the hand-off of a shutdown */
 #define HOLD_QUEUES_NS (750 * NS_PER_MS) /* afterwards, for searches that wait on full links */
-#define RESET_NS (30 * NS_PER_SEC)       /* each client with data has retransmitted by then */
+#define HOLD_ADOPTION_NS (3 * NS_PER_SEC / 2) /* the Pods' nodes then say if they need longer */
+#define RESET_NS (30 * NS_PER_SEC)            /* each client with data has retransmitted by then */
 
 #define TICK_NS (9 * RELAY_ROUND_NS / 10)   /* "in every round", even if one is a little early */
 #define ROUTINE_NS (30 * NS_PER_SEC)        /* between the tests of one healthy peer */
@@ -106,7 +107,7 @@ static bool on_shutdown(struct relay_peer *p, struct mono now)
 bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay_hello *h)
 {
     struct relay_peer *p = relay_fsm_find(f, h->node);
-    bool is_new, took_udp;
+    bool is_new, has_changed;
 
     if (h->shuts_down)
         return on_shutdown(p, now);
@@ -122,15 +123,34 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
     p->is_blocked = h->is_blocked;
     p->hears_leaving = h->hears_leaving;
     p->shuts_down = p->has_stale_flows = false;
-    took_udp = p->takes_udp;
+    has_changed = p->takes_udp != h->takes_udp || p->shadow_epoch != h->shadow_epoch || h->adopts;
     p->takes_udp = h->takes_udp;
+    p->shadow_epoch = h->shadow_epoch;
+    if (h->adopts)
+        relay_fsm_on_adoption(f, now);
     p->heard = now;
     p->needs_test = p->needs_test || (!p->is_verified && mono_sub(now, p->tested) >= TICK_NS);
     if (is_new) {
         p->hurry_until = mono_add(now, HOLD_PEER_NS);
         hold(f, p->hurry_until);
     }
-    return is_new || took_udp != p->takes_udp;
+    return is_new || has_changed;
+}
+
+void relay_fsm_on_adoption(struct relay_fsm *f, struct mono now)
+{
+    hold(f, mono_add(now, HOLD_ADOPTION_NS));
+    for (struct relay_peer *p = f->peers; p < f->peers + f->count; p++)
+        p->has_adopted_flows |= p->member == RELAY_MEMBER_DEAD;
+}
+
+/* A node that has announced its shutdown has already handed off what it could. */
+void relay_fsm_on_death(struct relay_fsm *f, struct relay_peer *p, struct mono now)
+{
+    if (p->member == RELAY_MEMBER_DEAD || p->shadow_epoch == 0 || p->shuts_down)
+        return;
+    p->has_adopted_flows = true;
+    relay_fsm_on_adoption(f, now);
 }
 
 /* A node that dies after its speaker has shut down will return without its connections. */
@@ -232,6 +252,16 @@ static void give_up(struct relay_fsm *f, struct relay_peer *p)
         f->reset_until = mono_add(f->read, RESET_NS);
 }
 
+/* A peer that only seems dead keeps its entries, but drops the packets of adopted connections as
+ * invalid. A new search asks it last. */
+static void forget_adopted(const struct relay_fsm *f, struct relay_peer *p)
+{
+    if (mono_before(f->read, f->hold_until))
+        return;
+    p->has_stale_flows |= p->has_adopted_flows && p->member == RELAY_MEMBER_DEAD;
+    p->has_adopted_flows = false;
+}
+
 void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay_echo *echoes,
                         size_t count)
 {
@@ -261,6 +291,7 @@ void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay
             p->passed = p->tested;
             p->silent_ns = 0;
             p->nudges = 0;
+            forget_adopted(f, p);
             continue;
         }
         /* However long this process has stalled, only one test was lost. */
@@ -425,7 +456,7 @@ bool relay_fsm_plan(const struct relay_fsm *f, struct mono now, const struct rel
             continue;
         if (is_healthy(p, now) ? p == routine : is_due(p, now))
             ret[i] |= needs_small_test(f, p) ? RELAY_TEST | RELAY_SMALL : RELAY_TEST;
-        if (p->nudges > 0 && !mono_before(now, p->nudge_at))
+        if (p->nudges > 0 && !mono_before(now, p->nudge_at) && !mono_before(now, f->hold_until))
             ret[i] |= RELAY_NUDGE;
         if (p->has_stale_flows && i >= order->responsive) /* no guess can bring them back */
             ret[i] |= RELAY_FORGET;
@@ -522,6 +553,9 @@ static void append(struct relay_order *order, const struct relay_fsm *f, enum ra
             continue;
         order->takes_udp[order->count] = f->peers[i].takes_udp;
         order->keeps_udp[order->count] = keeps_udp(&f->peers[i], f->read);
+        order->is_lost[order->count] = f->peers[i].shadow_epoch != 0 &&
+                                       f->peers[i].member == RELAY_MEMBER_DEAD &&
+                                       !relay_peer_only_seems_dead(&f->peers[i]);
         order->hosts[order->count++] = f->peers[i].host;
     }
 }
@@ -545,7 +579,7 @@ bool relay_order_eq(const struct relay_order *a, const struct relay_order *b)
 
     for (size_t i = 0; is_same && i < a->count; i++)
         is_same = relay_host_eq(&a->hosts[i], &b->hosts[i]) && a->takes_udp[i] == b->takes_udp[i] &&
-                  a->keeps_udp[i] == b->keeps_udp[i];
+                  a->keeps_udp[i] == b->keeps_udp[i] && a->is_lost[i] == b->is_lost[i];
     return is_same;
 }
 

@@ -35,9 +35,11 @@ struct relay_peer {
     char node[RELAY_NAME_SIZE]; /* "": no hello since our start, or our new address */
     bool is_verified;
     bool is_blocked, takes_udp, hears_leaving, shuts_down; /* relay_hello */
-    bool is_cut_off;      /* its speaker reports that it has lost this link */
-    bool has_left;        /* RELAY_MEMBER_LEFT, and not alive since */
-    bool has_stale_flows; /* RELAY_FORGET is due */
+    uint32_t shadow_epoch;                                 /* relay_hello */
+    bool is_cut_off;        /* its speaker reports that it has lost this link */
+    bool has_left;          /* RELAY_MEMBER_LEFT, and not alive since */
+    bool has_stale_flows;   /* RELAY_FORGET is due */
+    bool has_adopted_flows; /* others may have adopted the flows that were learned at it */
     enum relay_drain drain;
     enum relay_member member;
     struct mono member_since;
@@ -82,6 +84,9 @@ struct relay_fsm {
 /* Returns whether the rules must change. */
 bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay_hello *h);
 void relay_fsm_on_member(struct relay_peer *p, struct mono now, enum relay_member member);
+/* Call it before relay_fsm_on_member reports the death of the peer. */
+void relay_fsm_on_death(struct relay_fsm *f, struct relay_peer *p, struct mono now);
+void relay_fsm_on_adoption(struct relay_fsm *f, struct mono now); /* by this node or a peer */
 /* Our own interface has changed: all peers must be tested and greeted again. */
 void relay_fsm_on_link(struct relay_fsm *f);
 

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "netfilter/relay_opened.h"
 #include "netfilter/rules_wire.h"
 
 #include <errno.h>
@@ -10,6 +11,7 @@
 #include <string.h>
 
 #define RENEW_NS (30 * NS_PER_SEC)
+#define GAP_NS ((RELAY_OPENED_MS - 1000) * NS_PER_MS)
 #define RETRY_NS (30 * NS_PER_SEC)
 
 struct relay_link *relay_link_new(const char *name, enum ip_family family)
@@ -163,6 +165,7 @@ void relay_link_begin_round(struct relay_link *l, struct mono now, const struct 
     l->round.ifindex = l->ifindex;
     l->round.test_to = l->test_to;
     l->round.writes = must_write(l, now);
+    l->has_new_ips = l->round.writes && !mono_is_set(l->renew_at);
     if (l->round.writes) {
         memcpy(t->mac, l->self.mac, MAC_LEN);
         t->mtu = l->mtu;
@@ -192,11 +195,11 @@ void relay_link_end_round(struct relay_link *l, struct mono now, int result, str
 {
     const struct relay_round *round = &l->round;
     const struct relay_memory *m = &round->memory;
-    const bool dropped_copies = m->drops_copies;
+    const struct relay_memory before = *m;
 
     l->is_running = false;
     relay_reply_read(&l->round, reply);
-    if (m->drops_copies && !dropped_copies)
+    if (m->drops_copies && !before.drops_copies)
         log_warn("the fq qdisc may drop forwarded packets; use fq_codel, or Linux 5.19 or later "
                  "with the module nft_fwd_netdev",
                  F_S("op", "forwarding"), F_S("interface", l->name));
@@ -206,6 +209,9 @@ void relay_link_end_round(struct relay_link *l, struct mono now, int result, str
     else if (result < 0) /* the first retry comes at once, and starts without a table */
         l->retry_at = mono_add(now, RETRY_NS);
     l->error = result;
+    l->has_gap = result == 0 && round->has_table &&
+                 (!l->has_table || round->is_replaced || m->unnoted != before.unnoted ||
+                  mono_sub(m->read_at, before.read_at) > GAP_NS || l->has_new_ips);
     l->has_table = result == 0 && round->has_table;
     if (!l->has_run)
         l->is_inherited = l->has_table && m->has_synced;

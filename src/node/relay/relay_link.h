@@ -25,6 +25,8 @@ struct relay_link {
     struct mono retry_at; /* after an error */
     int error;
     bool has_table;
+    bool has_new_ips;  /* the last round has written them */
+    bool has_gap;      /* the last round may have missed connections in RELAY_OPENED_SET */
     bool has_run;      /* a round has ended */
     bool is_inherited; /* the first one has found the table of an earlier speaker */
 

@@ -36,6 +36,8 @@ static void send_hello(const struct relay_members *m, const struct relay_link *l
                                     l->round.table.forwards_udp && !l->round.memory.has_ipvs,
                                 .hears_leaving = true,
                                 .shuts_down = m->is_leaving,
+                                .adopts = m->adopts,
+                                .shadow_epoch = m->shadow_epoch,
                                 .host = l->self};
     uint8_t bytes[RELAY_HELLO_MAX];
     struct wr w = wr_to(bytes, sizeof(bytes));
@@ -69,6 +71,21 @@ void relay_members_tell_shutdown(const struct relay_members *m)
 
         for (const struct relay_peer *p = l->fsm.peers; p < l->fsm.peers + l->fsm.count; p++) {
             if (p->hears_leaving && l->self.ip.family != IP_NONE)
+                send_hello(m, l, p->node, false);
+        }
+    }
+}
+
+void relay_members_tell_shadows(struct relay_members *m, struct mono now, bool adopts)
+{
+    m->adopts = adopts;
+    for (size_t i = 0; i < m->links->count; i++) {
+        struct relay_link *l = m->links->items[i];
+
+        if (adopts)
+            relay_fsm_on_adoption(&l->fsm, now);
+        for (const struct relay_peer *p = l->fsm.peers; p < l->fsm.peers + l->fsm.count; p++) {
+            if (p->shadow_epoch != 0 && relay_link_obstacle(l) == NULL)
                 send_hello(m, l, p->node, false);
         }
     }
@@ -206,11 +223,26 @@ static bool is_cut_off(const struct membership *m, const struct relay_peer *p)
 static void update_peers(const struct relay_options *o, struct relay_fsm *f, struct mono now)
 {
     for (struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
+        enum relay_member member;
+
         if (p->node[0] == '\0')
             continue;
-        relay_fsm_on_member(p, now, state_of(o->membership, p));
+        member = state_of(o->membership, p);
+        if (member == RELAY_MEMBER_DEAD)
+            relay_fsm_on_death(f, p, now);
+        relay_fsm_on_member(p, now, member);
+        if (relay_peer_is_abandoned(p, now))
+            p->shadow_epoch = 0;
         p->drain = o->drain_of(o->arg, p->node);
         p->is_cut_off = is_cut_off(o->membership, p);
+    }
+}
+
+void relay_members_update(const struct relay_members *m, struct mono now)
+{
+    for (size_t i = 0; i < m->links->count && !m->is_leaving; i++) {
+        if (relay_link_obstacle(m->links->items[i]) == NULL)
+            update_peers(m->options, &m->links->items[i]->fsm, now);
     }
 }
 
@@ -257,6 +289,7 @@ char *relay_members_check(struct relay_members *m, struct mono now)
 
     m->is_blocked = is_blocked;
     m->has_missing = false;
+    relay_members_update(m, now);
     for (size_t i = 0; i < m->links->count && c.obstacle == NULL; i++) {
         const struct relay_link *l = m->links->items[i];
 
@@ -268,7 +301,6 @@ char *relay_members_check(struct relay_members *m, struct mono now)
         c.link = m->links->items[i];
         if (relay_link_obstacle(c.link) != NULL || m->is_leaving)
             continue;
-        update_peers(m->options, &c.link->fsm, now);
         membership_each(m->options->membership, check_member, &c);
     }
     if (c.greets)

@@ -24,6 +24,8 @@ struct relay_members {
     bool has_missing;        /* the last check found a speaker to greet */
     bool is_blocked;         /* as the peers were last told */
     bool has_heard[2];       /* a hello for IPv4, and one for IPv6 */
+    uint32_t shadow_epoch;   /* for the hellos, like the next one */
+    bool adopts;
     bool is_leaving; /* the others no longer talk to this speaker, so its view of them is frozen */
 };
 
@@ -34,6 +36,10 @@ bool relay_members_on_hello(struct relay_members *m, struct mono now, const stru
 
 /* Tells all peers that this node is about to be switched off. */
 void relay_members_tell_shutdown(const struct relay_members *m);
+/* Tells all peers the epoch, and whether this node is adopting connections. */
+void relay_members_tell_shadows(struct relay_members *m, struct mono now, bool adopts);
+/* Passes the state of each member to the links. relay_members_check also does that. */
+void relay_members_update(const struct relay_members *m, struct mono now);
 bool relay_member_has_left(const struct membership *m, const char *node); /* gracefully */
 
 enum relay_readiness relay_members_readiness(const struct relay_members *m, bool is_active);

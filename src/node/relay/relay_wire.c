@@ -7,19 +7,28 @@
 #include <string.h>
 
 enum { MAGIC = 0x534c4246 };
-enum { WANTS_REPLY = 1, IS_BLOCKED = 2, TAKES_UDP = 4, HEARS_LEAVING = 8, SHUTS_DOWN = 16 };
+enum {
+    WANTS_REPLY = 1,
+    IS_BLOCKED = 2,
+    TAKES_UDP = 4,
+    HEARS_LEAVING = 8,
+    SHUTS_DOWN = 16,
+    ADOPTS = 32
+};
 
 void relay_hello_write(struct wr *w, const struct relay_hello *h)
 {
     wr_u32(w, MAGIC);
     wr_u8(w, (h->wants_reply ? WANTS_REPLY : 0) | (h->is_blocked ? IS_BLOCKED : 0) |
                  (h->takes_udp ? TAKES_UDP : 0) | (h->hears_leaving ? HEARS_LEAVING : 0) |
-                 (h->shuts_down ? SHUTS_DOWN : 0));
+                 (h->shuts_down ? SHUTS_DOWN : 0) | (h->adopts ? ADOPTS : 0));
     wr_u8(w, (uint8_t)h->host.ip.family);
     wr_ip(w, h->host.ip);
     wr_bytes(w, h->host.mac, MAC_LEN);
     wr_u8(w, (uint8_t)strlen(h->node));
     wr_bytes(w, h->node, strlen(h->node));
+    if (h->shadow_epoch != 0)
+        wr_u32(w, h->shadow_epoch);
 }
 
 int relay_hello_read(struct relay_hello *ret, struct rd *r)
@@ -35,6 +44,7 @@ int relay_hello_read(struct relay_hello *ret, struct rd *r)
     h.takes_udp = (flags & TAKES_UDP) != 0;
     h.hears_leaving = (flags & HEARS_LEAVING) != 0;
     h.shuts_down = (flags & SHUTS_DOWN) != 0;
+    h.adopts = (flags & ADOPTS) != 0;
     family = rd_u8(r);
     if (family != IP_V4 && family != IP_V6)
         return -EBADMSG;
@@ -42,6 +52,8 @@ int relay_hello_read(struct relay_hello *ret, struct rd *r)
     rd_copy(r, h.host.mac, MAC_LEN);
     len = rd_u8(r);
     rd_copy(r, h.node, len);
+    h.shadow_epoch = rd_u32(&(struct rd){.pos = r->pos, .left = r->left}); /* 0 if it is missing */
+    rd_skip(r, h.shadow_epoch != 0 ? sizeof(uint32_t) : 0);
     if (r->bad || len == 0 || strlen(h.node) != len || (h.host.mac[0] & 1) != 0) /* multicast */
         return -EBADMSG;
     *ret = h;

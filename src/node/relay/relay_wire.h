@@ -5,8 +5,8 @@
  * A hello is a gossip user message. It tells a speaker where the sender is on one link:
  *
  *     "SLBF" | flags 1: 1 wants a reply, 2 is blocked, 4 takes UDP, 8 hears leaving speakers,
- *     16 shuts down | family 1 (4 or 6) | address 4 or 16 | MAC address 6 |
- *     length of the node's name 1 | name
+ *     16 shuts down, 32 adopts | family 1 (4 or 6) | address 4 or 16 | MAC address 6 |
+ *     length of the node's name 1 | name | epoch of its shadows 4, which earlier releases omit
  *
  * Unknown flags and further bytes are ignored.
  */
@@ -18,10 +18,12 @@ enum { RELAY_NAME_SIZE = 256, RELAY_HELLO_MAX = 32 + RELAY_NAME_SIZE };
 
 struct relay_hello {
     bool wants_reply;
-    bool is_blocked;    /* clients also arrive on a link where the sender has no address */
-    bool takes_udp;     /* it learns the UDP flows of its peers */
-    bool hears_leaving; /* it takes connections from a speaker that has left the gossip */
-    bool shuts_down;    /* its node does, and the hand-off has ended */
+    bool is_blocked;       /* clients also arrive on a link where the sender has no address */
+    bool takes_udp;        /* it learns the UDP flows of its peers */
+    bool hears_leaving;    /* it takes connections from a speaker that has left the gossip */
+    bool shuts_down;       /* its node does, and the hand-off has ended */
+    bool adopts;           /* it is adopting the connections of a dead node */
+    uint32_t shadow_epoch; /* shadows_epoch; 0: it neither sends nor keeps shadows */
     struct relay_host host;
     char node[RELAY_NAME_SIZE];
 };

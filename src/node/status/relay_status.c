@@ -2,6 +2,7 @@
 #include "status/relay_status.h"
 
 #include "relay/handoff.h"
+#include "relay/shadows.h"
 
 static const char *family_of(const struct relay_link *l)
 {
@@ -43,6 +44,38 @@ json_t *relay_handoff_status(const struct relay *relay, json_int_t connections)
     return json_pack("{s:I, s:o}", "done", (json_int_t)h->done, "remaining", remaining);
 }
 
+static size_t count_unprotected(const struct shadows_report *s)
+{
+    size_t count = 0;
+
+    for (size_t i = HANDOFF_OK + 1; i < HANDOFF_RESULTS; i++)
+        count += s->connections[i];
+    return count;
+}
+
+static json_t *protection_status(const struct relay *relay)
+{
+    struct shadows_report s;
+    json_t *reasons;
+
+    if (relay == NULL || relay_shadows(relay) == NULL)
+        return NULL;
+    s = shadows_report(relay_shadows(relay));
+    if (s.obstacle != HANDOFF_OK)
+        return json_pack("{s:b, s:s}", "active", false, "reason", handoff_result_text(s.obstacle));
+    reasons = json_array();
+    for (enum handoff_result r = HANDOFF_OK + 1; (int)r < HANDOFF_RESULTS; r++) {
+        if (s.connections[r] > 0)
+            json_array_append_new(reasons,
+                                  json_pack("{s:I, s:s}", "count", (json_int_t)s.connections[r],
+                                            "reason", handoff_result_text(r)));
+    }
+    return json_pack("{s:b, s:I, s:I, s:o, s:I, s:I}", "active", true, "protected",
+                     (json_int_t)s.connections[HANDOFF_OK], "unprotected",
+                     (json_int_t)count_unprotected(&s), "reasons", reasons, "shadows",
+                     (json_int_t)s.kept, "adopted", (json_int_t)s.adopted);
+}
+
 json_t *relay_status(const struct announcer *a)
 {
     const char *reason = announcer_forwarding_obstacle(a);
@@ -51,8 +84,8 @@ json_t *relay_status(const struct announcer *a)
 
     for (size_t i = 0; r != NULL && relay_link_at(r, i) != NULL; i++)
         json_array_append_new(links, link_status(relay_link_at(r, i)));
-    return json_pack("{s:b, s:s*, s:o}", "active", reason == NULL, "reason", reason, "links",
-                     links);
+    return json_pack("{s:b, s:s*, s:o, s:o*}", "active", reason == NULL, "reason", reason, "links",
+                     links, "protection", protection_status(r));
 }
 
 static void emit_active(struct exposition *x, unsigned which, const void *owner)
@@ -73,6 +106,22 @@ static void emit_packets(struct exposition *x, unsigned which, const void *owner
     }
 }
 
+static void emit_connections(struct exposition *x, unsigned which, const void *owner)
+{
+    struct shadows_report s;
+
+    (void)which;
+    if (relay_shadows(owner) == NULL)
+        return;
+    s = shadows_report(relay_shadows(owner));
+    if (s.obstacle != HANDOFF_OK)
+        return;
+    exposition_uint(x, s.connections[HANDOFF_OK], {"state", "protected"});
+    exposition_uint(x, s.connections[HANDOFF_LOCAL_POD], {"state", "local"});
+    exposition_uint(x, count_unprotected(&s) - s.connections[HANDOFF_LOCAL_POD],
+                    {"state", "unprotected"});
+}
+
 static const struct metric_family families[] = {
     {"steellb_forwarding_active", METRIC_GAUGE,
      "1 if this node can forward connections to all live speakers that may announce its pools.",
@@ -81,6 +130,10 @@ static const struct metric_family families[] = {
      "Packets of connections that this node does not know: forwarded, unknown to all nodes, or "
      "dropped.",
      emit_packets, 0},
+    {"steellb_forwarding_connections", METRIC_GAUGE,
+     "Long TCP connections that have entered through this node: protected against its death, "
+     "unprotected, or with a local Pod.",
+     emit_connections, 0},
 };
 
 struct metric_group relay_metrics_group(const struct relay *r)

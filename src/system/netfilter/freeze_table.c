@@ -40,11 +40,13 @@ static void fill(struct nft_batch *b, const void *arg)
         nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
         nft_verdict(b, NF_ACCEPT);
 
-        relay_if_flags(b, TCP_SYN, 0); /* the entry node may use the port again */
-        if (k->has_ports)
+        if (k->has_ports) {
+            relay_if_flags(b, TCP_SYN, 0); /* the entry node may use the port again */
             relay_load_tuple(b, k->family, IPPROTO_TCP);
-        else
+        } else {
+            nft_if_protocol(b, IPPROTO_TCP);
             nft_load_destination(b, nft_load_source(b, NFT_KEY, k->family), k->family);
+        }
         nft_if_in(b, FROZEN_SET);
         nft_verdict(b, NF_DROP);
     }

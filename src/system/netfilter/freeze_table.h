@@ -4,7 +4,8 @@
  * conflicts with ours, or make the Pod reset the connection. All others pass, so a connection
  * continues as soon as it has an entry again, and nothing has to end the freeze.
  *
- * Keys with ports and keys without them have separate tables.
+ * Keys without ports have a table of their own, which also drops SYNs. No other connection can then
+ * take the place of one whose entry was just checked. Delete that table as soon as possible.
  */
 #pragma once
 

@@ -37,18 +37,6 @@ static int freeze(struct mnl_socket *nl, const char *owner, const struct handoff
 
 /* --- the Pod's node --- */
 
-static bool has_own(struct mnl_socket *nl, const struct handoff_flow *f, struct tcp_entry *ret)
-{
-    return tcp_entry_find(nl, f->source, f->pod, ret) == 0 &&
-           tcp_entry_leads(ret, f->source, f->pod) && ret->is_open;
-}
-
-/* Whether it is the entry that a hand-off of this connection has created. */
-static bool was_taken(const struct tcp_entry *e, const struct handoff_flow *f)
-{
-    return tcp_entry_leads(e, f->client, f->pod) && ip_eq(e->new_from.ip, f->source.ip);
-}
-
 /* The port that the Pod sees comes from this entry, since this node may have changed it again. */
 static enum handoff_result find_own(struct mnl_socket *nl, const struct handoff_flow *f,
                                     struct tcp_entry *ret)
@@ -56,9 +44,9 @@ static enum handoff_result find_own(struct mnl_socket *nl, const struct handoff_
     struct tcp_entry other;
     const bool has_other = tcp_entry_find(nl, f->client, f->service, &other) == 0;
 
-    if (!has_own(nl, f, ret)) {
+    if (!tcp_entry_find_own(nl, f, ret)) {
         *ret = other;
-        return has_other && was_taken(&other, f) ? HANDOFF_KNOWN : HANDOFF_UNTRACKED;
+        return has_other && tcp_entry_was_taken(&other, f) ? HANDOFF_KNOWN : HANDOFF_UNTRACKED;
     }
     if (ret->is_offloaded)
         return HANDOFF_MARKED;
@@ -85,16 +73,11 @@ static void take(struct mnl_socket *nl, const char *owner, const struct handoff_
 
         if (f->result != HANDOFF_OK)
             continue;
-        if (!has_own(nl, f, &entries[i])) /* the freeze can take seconds */
+        if (!tcp_entry_find_own(nl, f, &entries[i])) /* the freeze can take seconds */
             f->result = HANDOFF_UNTRACKED;
         else if (!is_frozen || !tcp_entry_replace(nl, &entries[i], f->client, f->service))
             f->result = HANDOFF_KERNEL;
     }
-}
-
-static bool has_taken(struct mnl_socket *nl, const struct handoff_flow *f, struct tcp_entry *ret)
-{
-    return tcp_entry_find(nl, f->client, f->service, ret) == 0 && was_taken(ret, f) && ret->is_open;
 }
 
 static void undo(struct mnl_socket *nl, const char *owner, const struct handoff_request *q)
@@ -103,12 +86,12 @@ static void undo(struct mnl_socket *nl, const char *owner, const struct handoff_
 
     for (size_t i = 0; i < q->count; i++)
         q->flows[i].result =
-            has_taken(nl, &q->flows[i], &entries[i]) ? HANDOFF_OK : HANDOFF_UNTRACKED;
+            tcp_entry_find_taken(nl, &q->flows[i], &entries[i]) ? HANDOFF_OK : HANDOFF_UNTRACKED;
     (void)freeze(nl, owner, q, entries); /* the first freeze probably still holds */
     for (size_t i = 0; i < q->count; i++) {
         struct handoff_flow *f = &q->flows[i];
 
-        if (f->result == HANDOFF_OK && !(has_taken(nl, f, &entries[i]) &&
+        if (f->result == HANDOFF_OK && !(tcp_entry_find_taken(nl, f, &entries[i]) &&
                                          tcp_entry_replace(nl, &entries[i], f->source, f->pod)))
             f->result = HANDOFF_KERNEL;
     }
@@ -214,7 +197,8 @@ int handoff_kernel_do(struct mnl_socket *nl, const char *owner, const struct han
         break;
     case HANDOFF_FIND:
         for (struct handoff_flow *f = q->flows; f < q->flows + q->count; f++)
-            f->result = has_own(nl, f, &(struct tcp_entry){0}) ? HANDOFF_OK : HANDOFF_UNTRACKED;
+            f->result =
+                tcp_entry_find_own(nl, f, &(struct tcp_entry){0}) ? HANDOFF_OK : HANDOFF_UNTRACKED;
         break;
     case HANDOFF_NUDGE:
         nudge(q, IP_V4);
@@ -227,6 +211,15 @@ int handoff_kernel_do(struct mnl_socket *nl, const char *owner, const struct han
     case HANDOFF_CHECK:
         release(nl, owner, q);
         break;
+    case SHADOW_HOLD:
+    case SHADOW_LIST:
+    case SHADOW_LOOK_UP:
+    case SHADOW_TAG:
+    case SHADOW_VERIFY:
+    case SHADOW_ADOPT:
+    case SHADOW_THAW:
+    case SHADOW_RENEW:
+        return -EINVAL;
     }
     for (size_t i = 0; i < q->count; i++)
         handoff_flow_write(reply, &q->flows[i]);

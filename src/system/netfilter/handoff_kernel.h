@@ -10,20 +10,6 @@
 
 struct mnl_socket;
 
-enum handoff_step {
-    /* Lists the open connections to `ips`. Those that can be offered are HANDOFF_OK, and
-     * conntrack stops checking their windows, because it may miss some of their packets. */
-    HANDOFF_LIST,
-    HANDOFF_TAKE,    /* on the Pod's node: freezes the flows, and replaces their entries */
-    HANDOFF_UNDO,    /* there: restores the entries */
-    HANDOFF_THAW,    /* there: deletes the tables of the freeze */
-    HANDOFF_RELEASE, /* on the entry node: deletes the entries, unless `deadline` has passed */
-    HANDOFF_CHECK,   /* there: the result is HANDOFF_OK if the entry is gone */
-    HANDOFF_FIND,    /* on any node: the result is HANDOFF_OK if it is the Pod's node */
-    HANDOFF_NUDGE,   /* on any node: makes the clients send a packet */
-};
-enum { HANDOFF_STEPS = HANDOFF_NUDGE + 1 };
-
 enum {
     HANDOFF_LIST_MAX = 100000, /* in one list; as many again that cannot be offered */
     HANDOFF_LINKS_MAX = 32,
@@ -34,8 +20,9 @@ struct handoff_request {
     struct handoff_flow *flows; /* the step sets their results */
     size_t count;
     struct ip_list ips;                      /* sorted */
-    struct mono deadline;                    /* of a release */
-    char links[HANDOFF_LINKS_MAX][IFNAMSIZ]; /* of a release: the interfaces with relay tables */
+    struct mono deadline;                    /* of a release or a hold */
+    uint8_t tag;                             /* of this speaker's shadows (tcp_entry_wire.h) */
+    char links[HANDOFF_LINKS_MAX][IFNAMSIZ]; /* the interfaces with relay tables */
     size_t link_count;
 };
 

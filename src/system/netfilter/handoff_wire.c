@@ -25,9 +25,22 @@ const char *handoff_result_text(enum handoff_result r)
             "a kernel has rejected the change; check the module nf_conntrack_netlink",
         [HANDOFF_NO_ANSWER] = "their Pod's node does not answer in time",
         [HANDOFF_NO_TIME] = "the grace period is too short; use steellb drain before a shutdown",
+        [HANDOFF_UNCONFIRMED] = "their Pod's node has not confirmed them yet",
+        [HANDOFF_FULL] = "this node or their Pod's node has reached the limit of 131,072",
     };
 
     return texts[r];
+}
+
+struct handoff_flow handoff_flow_of(struct flow_end client, struct flow_end service)
+{
+    return (struct handoff_flow){client, service, service, client, .via = client.ip};
+}
+
+bool handoff_flow_is_same(const struct handoff_flow *a, const struct handoff_flow *b)
+{
+    return flow_end_eq(a->client, b->client) && flow_end_eq(a->service, b->service) &&
+           flow_end_eq(a->pod, b->pod) && flow_end_eq(a->source, b->source);
 }
 
 static void write_end(struct wr *w, struct flow_end e)

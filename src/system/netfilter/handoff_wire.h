@@ -30,10 +30,42 @@ enum handoff_result {
     HANDOFF_KERNEL,
     HANDOFF_NO_ANSWER,
     HANDOFF_NO_TIME,
+    /* These two occur only with shadows (relay/shadows.h). */
+    HANDOFF_UNCONFIRMED,
+    HANDOFF_FULL,
 };
-enum { HANDOFF_RESULTS = HANDOFF_NO_TIME + 1 };
+enum { HANDOFF_RESULTS = HANDOFF_FULL + 1 };
 
 const char *handoff_result_text(enum handoff_result r); /* "their Pods run on this node" */
+
+/* What the rules process can do with connections (handoff_kernel.h). */
+enum handoff_step {
+    /* Lists the open connections to `ips`. Those that can be offered are HANDOFF_OK, and
+     * conntrack stops checking their windows, because it may miss some of their packets. */
+    HANDOFF_LIST,
+    HANDOFF_TAKE,    /* on the Pod's node: freezes the flows, and replaces their entries */
+    HANDOFF_UNDO,    /* there: restores the entries */
+    HANDOFF_THAW,    /* there: deletes the tables of the freeze */
+    HANDOFF_RELEASE, /* on the entry node: deletes the entries, unless `deadline` has passed */
+    HANDOFF_CHECK,   /* there: the result is HANDOFF_OK if the entry is gone */
+    HANDOFF_FIND,    /* on any node: the result is HANDOFF_OK if it is the Pod's node */
+    HANDOFF_NUDGE,   /* on any node: makes the clients send a packet */
+
+    /* The steps of relay/shadows.h. The first one runs on any node. */
+    SHADOW_HOLD, /* until `deadline`, the relay tables drop the packets that no node knows */
+    /* On the entry node. */
+    SHADOW_LIST,    /* lists the open connections to `ips`, and changes nothing */
+    SHADOW_LOOK_UP, /* sets `pod` and `source`. HANDOFF_UNTRACKED: it is not open */
+    /* On the Pod's node. HANDOFF_OK means that the entry is open and has the tag. */
+    SHADOW_TAG, /* HANDOFF_UNCONFIRMED: it has got the tag now. HANDOFF_KNOWN: it was adopted */
+    SHADOW_VERIFY,
+    SHADOW_ADOPT, /* like HANDOFF_TAKE, but the entry node may keep its entry */
+    SHADOW_THAW,
+    SHADOW_RENEW, /* keeps an adopted entry from expiring. HANDOFF_OK: it is open */
+};
+enum { HANDOFF_STEPS = SHADOW_RENEW + 1 };
+
+enum { SHADOWS_MAX = 131072 }; /* in each of a node's two roles */
 
 struct flow_end {
     struct ip ip;
@@ -54,6 +86,11 @@ struct handoff_flow {
 };
 
 enum { HANDOFF_FLOW_MIN = 34, HANDOFF_FLOW_MAX = 94 }; /* bytes */
+
+/* Only the client's two ends are known so far. */
+struct handoff_flow handoff_flow_of(struct flow_end client, struct flow_end service);
+bool handoff_flow_is_same(const struct handoff_flow *a,
+                          const struct handoff_flow *b); /* the ends */
 
 void handoff_flow_write(struct wr *w, const struct handoff_flow *f);
 /* Marks the reader as bad if the bytes are invalid. */

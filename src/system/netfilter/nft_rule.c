@@ -136,6 +136,15 @@ uint32_t nft_load_original_port(struct nft_batch *b, uint32_t reg)
     return load_original(b, reg, NFT_CT_PROTO_DST, sizeof(uint16_t));
 }
 
+uint32_t nft_load_original_flow(struct nft_batch *b, enum ip_family family)
+{
+    uint32_t reg = load_original(b, NFT_KEY, family == IP_V4 ? NFT_CT_SRC_IP : NFT_CT_SRC_IP6,
+                                 address_len(family));
+
+    reg = nft_load_original_destination(b, reg, family);
+    return nft_load_original_port(b, load_original(b, reg, NFT_CT_PROTO_SRC, sizeof(uint16_t)));
+}
+
 static void put_meta(struct nft_batch *b, uint32_t key, uint16_t direction, uint32_t reg)
 {
     nft_open(b, "meta");
@@ -288,6 +297,19 @@ void nft_if_tcp_flags(struct nft_batch *b, uint8_t mask, uint8_t value)
     nft_if_equal(b, &value, sizeof(value));
 }
 
+void nft_if_ct_expires_within(struct nft_batch *b, uint32_t ms)
+{
+    nft_load_ct(b, NFT_KEY, NFT_CT_EXPIRATION);
+    nft_open(b, "byteorder");
+    nft_put_u32(b, NFTA_BYTEORDER_SREG, NFT_KEY);
+    nft_put_u32(b, NFTA_BYTEORDER_DREG, NFT_KEY);
+    nft_put_u32(b, NFTA_BYTEORDER_OP, NFT_BYTEORDER_HTON);
+    nft_put_u32(b, NFTA_BYTEORDER_LEN, sizeof(ms));
+    nft_put_u32(b, NFTA_BYTEORDER_SIZE, sizeof(ms));
+    nft_close(b);
+    nft_if(b, NFT_CMP_LTE, &(uint32_t){htonl(ms)}, sizeof(ms));
+}
+
 void nft_if_ct_any(struct nft_batch *b, uint32_t key, uint32_t bits)
 {
     nft_load_ct(b, NFT_KEY, key);
@@ -319,12 +341,24 @@ void nft_store_ct(struct nft_batch *b, uint32_t key)
     put_ct(b, key, NFTA_CT_SREG, NFT_KEY);
 }
 
-void nft_change_set(struct nft_batch *b, uint32_t op, const char *set)
+static void open_dynset(struct nft_batch *b, uint32_t op, const char *set)
 {
     nft_open(b, "dynset");
     nft_put_text(b, NFTA_DYNSET_SET_NAME, set);
     nft_put_u32(b, NFTA_DYNSET_OP, op);
     nft_put_u32(b, NFTA_DYNSET_SREG_KEY, NFT_KEY);
+}
+
+void nft_change_set(struct nft_batch *b, uint32_t op, const char *set)
+{
+    open_dynset(b, op, set);
+    nft_close(b);
+}
+
+void nft_expire_in_set(struct nft_batch *b, const char *set, uint32_t ms)
+{
+    open_dynset(b, NFT_DYNSET_OP_UPDATE, set);
+    nft_put_u64(b, NFTA_DYNSET_TIMEOUT, ms);
     nft_close(b);
 }
 

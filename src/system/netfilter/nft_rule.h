@@ -31,6 +31,7 @@ uint32_t nft_load_destination_port(struct nft_batch *b, uint32_t reg);
 /* The destination before any translation. */
 uint32_t nft_load_original_destination(struct nft_batch *b, uint32_t reg, enum ip_family family);
 uint32_t nft_load_original_port(struct nft_batch *b, uint32_t reg);
+uint32_t nft_load_original_flow(struct nft_batch *b, enum ip_family family); /* from NFT_KEY on */
 /* The result of these two is right only for a key of at most 4 bytes. */
 uint32_t nft_load_meta(struct nft_batch *b, uint32_t reg, uint32_t key);
 uint32_t nft_load_ct(struct nft_batch *b, uint32_t reg, uint32_t key);
@@ -58,6 +59,7 @@ void nft_if_to(struct nft_batch *b, struct ip ip);
 void nft_if_to_port(struct nft_batch *b, uint8_t protocol, uint16_t port);
 /* (TCP flags & mask) == value. The rule must already have matched TCP. */
 void nft_if_tcp_flags(struct nft_batch *b, uint8_t mask, uint8_t value);
+void nft_if_ct_expires_within(struct nft_batch *b, uint32_t ms);
 void nft_if_ct_any(struct nft_batch *b, uint32_t key, uint32_t bits);
 void nft_if_ct_bits(struct nft_batch *b, uint32_t key, uint32_t mask, uint32_t value);
 
@@ -66,5 +68,6 @@ void nft_store_result(struct nft_batch *b, uint32_t meta_key); /* of nft_if_in_m
 void nft_store_ct(struct nft_batch *b, uint32_t key);
 /* `op` is NFT_DYNSET_OP_ADD, _UPDATE or _DELETE. The rule stops here if the set is full. */
 void nft_change_set(struct nft_batch *b, uint32_t op, const char *set);
+void nft_expire_in_set(struct nft_batch *b, const char *set, uint32_t ms); /* an update */
 /* Both arguments are registers. With `port` 0, the port stays. */
 void nft_dnat(struct nft_batch *b, enum ip_family family, uint32_t address, uint32_t port);

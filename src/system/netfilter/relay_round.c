@@ -8,6 +8,7 @@
 #include "net/tcp.h"
 #include "netfilter/node_proxy.h"
 #include "netfilter/relay_balancing.h"
+#include "netfilter/relay_opened.h"
 #include "netfilter/relay_rule.h"
 #include "netfilter/relay_steering.h"
 #include "netfilter/restamp_table.h"
@@ -198,6 +199,22 @@ static void on_table(void *arg, const struct nlmsghdr *nlh)
     round->memory.handle = handle;
 }
 
+static void on_opened(void *arg, const struct nlmsghdr *nlh)
+{
+    struct relay_round *round = arg;
+
+    round->memory.has_opened |=
+        relay_opened_read(&round->opened, nft_attributes(nlh), round->table.family, mono_now());
+}
+
+static void read_opened(struct mnl_socket *nl, struct relay_round *round, struct nft_batch *b)
+{
+    round->memory.has_opened = false;
+    (void)read_set(nl, &round->table, RELAY_OPENED_SET, on_opened, round);
+    if (round->memory.has_opened)
+        read_counter(nl, b, RELAY_UNNOTED, &round->memory.unnoted);
+}
+
 /* A failed read counts as one lost test, and leaves the counters as they were. */
 static void read_table(struct mnl_socket *nl, struct relay_round *round)
 {
@@ -213,6 +230,8 @@ static void read_table(struct mnl_socket *nl, struct relay_round *round)
     round->has_table = read_set(nl, t, RELAY_ECHO_SET, on_echoes, round) != -ENOENT;
     round->memory.read_at = mono_now();
     read_counter(nl, &b, RELAY_ARRIVALS, &traffic->arrivals);
+    if (t->notes_opened && (traffic->arrivals != arrivals || round->memory.has_opened))
+        read_opened(nl, round, &b);
     if (traffic->arrivals == arrivals)
         return;
     read_counter(nl, &b, RELAY_SEARCHES, &traffic->searches);

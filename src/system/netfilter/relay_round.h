@@ -12,6 +12,8 @@ struct relay_memory {
     bool has_synced;      /* node_proxy_has_synced */
     bool has_ipvs;        /* the last ones were those of its IPVS mode */
     bool drops_copies;    /* the kernel has rejected restamp_table.h */
+    bool has_opened;      /* RELAY_OPENED_SET was not empty */
+    uint64_t unnoted;     /* RELAY_UNNOTED */
     uint64_t handle;      /* of the table; it changes when a saved ruleset replaces the table */
     uint64_t inputs_hash; /* relay_table_hash of the last write */
     uint64_t rules_hash;  /* of those rules, as the kernel lists them */
@@ -39,6 +41,7 @@ struct relay_round {
     struct relay_echo echoes[4 * RELAY_PEERS_MAX]; /* also of former peers */
     size_t echo_count;
     struct ip_list moved; /* RELAY_MOVED_SET; the caller releases it */
+    struct wr opened;     /* of relay_opened_read; likewise */
 };
 
 /* Opens the socket for the tests, which receives nothing. Needs NET_RAW. Returns -1 on failure. */

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "netfilter/relay_balancing.h"
 #include "netfilter/relay_datagrams.h"
+#include "netfilter/relay_opened.h"
 #include "netfilter/relay_rule.h"
 #include "netfilter/relay_steering.h"
 
@@ -122,6 +123,9 @@ static void put_arriving(struct nft_batch *b, const struct relay_table *t)
     const bool is_v4 = t->family == IP_V4;
     const uint32_t high_ttl_bits = 0xe0;
 
+    if (t->notes_opened)
+        relay_opened_put_closing(b, t);
+
     _Static_assert(RELAY_TTL_MAX < 0x20, "a peer's packet has none of these bits");
     nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_NETWORK_HEADER, is_v4 ? 8 : 4, sizeof(uint32_t));
     nft_bitwise(b, htonl(is_v4 ? high_ttl_bits << 24 : high_ttl_bits), 0);
@@ -201,6 +205,9 @@ static void put_inspect(struct nft_batch *b, const struct relay_table *t)
         relay_if_balanced(b, t);
         nft_go(b, NFT_GOTO, RELAY_BALANCE_SYN_CHAIN);
     }
+
+    if (t->notes_opened)
+        relay_opened_put_syn(b, t);
 
     /* IPv4's "destination unreachable"; IPv6's, and its "packet too big". */
     nft_if_protocol(b, is_v4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);
@@ -326,6 +333,8 @@ static void put_test(struct nft_batch *b, const struct relay_table *t)
 static void put_stray(struct nft_batch *b, const struct relay_table *t)
 {
     for (size_t i = 0; i < t->peers.awaited; i++) {
+        if (t->peers.is_lost[i])
+            continue;
         relay_load_flow_at(b, t, &t->peers.hosts[i]);
         nft_if_in(b, RELAY_FLOW_SET);
         send_direct(b, t, &t->peers.hosts[i], true);
@@ -617,6 +626,10 @@ static void fill(struct nft_batch *b, const void *arg)
     put_counter(b, RELAY_SEARCHES);
     put_counter(b, RELAY_RESULTS);
     put_sets(b, t);
+    if (t->notes_opened) {
+        put_counter(b, RELAY_UNNOTED);
+        relay_opened_put_objects(b, t);
+    }
     if (relay_has_steering(t))
         relay_steering_put_chain(b, t);
     if (relay_has_balancing(t))
@@ -676,6 +689,17 @@ int relay_table_renew(struct mnl_socket *nl, const struct relay_table *t)
     return nft_change_table(nl, t->name, nft_family(t->family), fill_sets, t);
 }
 
+static void fill_hold(struct nft_batch *b, const void *ms)
+{
+    nft_delete_element(b, "hold", NULL);
+    put_element(b, "hold", &(uint8_t){IPPROTO_TCP}, 1, *(const uint32_t *)ms);
+}
+
+int relay_table_hold(struct mnl_socket *nl, const char *name, enum ip_family family, uint32_t ms)
+{
+    return nft_change_table(nl, name, nft_family(family), fill_hold, &ms);
+}
+
 /* The name of the table already depends on the interface. */
 uint64_t relay_table_hash(const struct relay_table *t)
 {
@@ -685,6 +709,7 @@ uint64_t relay_table_hash(const struct relay_table *t)
                                 (uint8_t)t->peers.responsive,
                                 (uint8_t)t->peers.awaited,
                                 t->forwards_udp,
+                                t->notes_opened,
                                 relay_has_steering(t),
                                 relay_has_balancing(t),
                                 t->mtu,
@@ -697,6 +722,7 @@ uint64_t relay_table_hash(const struct relay_table *t)
 
         hash = hash_bytes(hash_bytes(hash, ip.bytes, IP_KEY_LEN), t->peers.hosts[i].mac, MAC_LEN);
     }
+    hash = hash_bytes(hash, (const uint8_t *)t->peers.is_lost, t->peers.count);
     hash = hash_bytes(hash, (const uint8_t *)t->peers.keeps_udp, t->peers.count);
     return hash_bytes(hash, (const uint8_t *)t->peers.takes_udp, t->peers.count);
 }

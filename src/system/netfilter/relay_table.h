@@ -68,6 +68,7 @@ struct relay_table {
     uint32_t hold_ms;        /* relay_fsm_hold_ms; not 0 */
     uint32_t reset_ms;       /* relay_fsm_reset_ms */
     bool forwards_udp;       /* relay_datagrams.h; it has no effect with IPVS */
+    bool notes_opened;       /* relay_opened.h */
     uint16_t mtu, least_mtu; /* of the interface, and of any on this node */
     bool adopts_connections; /* conntrack_adopts_connections; also set there */
     bool has_ipvs;           /* kube-proxy uses it; also set there */
@@ -82,5 +83,7 @@ struct relay_table {
 int relay_table_write(struct mnl_socket *nl, const struct relay_table *t);
 /* The same for a table whose rules are up to date. It only replaces the elements of the sets. */
 int relay_table_renew(struct mnl_socket *nl, const struct relay_table *t);
+/* Only replaces `hold_ms`. That is much quicker. */
+int relay_table_hold(struct mnl_socket *nl, const char *name, enum ip_family family, uint32_t ms);
 /* Changes whenever relay_table_write would write different rules. */
 uint64_t relay_table_hash(const struct relay_table *t);

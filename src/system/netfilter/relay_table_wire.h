@@ -45,6 +45,7 @@ struct relay_order {
     size_t responsive;               /* so many of those seem to be alive */
     bool takes_udp[RELAY_PEERS_MAX]; /* of each host: it learns our UDP flows */
     bool keeps_udp[RELAY_PEERS_MAX]; /* it gets the datagrams of its own ones */
+    bool is_lost[RELAY_PEERS_MAX];   /* other nodes may have adopted its TCP connections */
 };
 
 /* Bits that say what a round does for one peer, or has seen of it. */

@@ -8,6 +8,7 @@
 #include "netfilter/handover_table.h"
 #include "netfilter/nft.h"
 #include "netfilter/node_proxy.h"
+#include "netfilter/shadow_kernel.h"
 
 #include <errno.h>
 #include <linux/netfilter.h>
@@ -44,6 +45,7 @@ bool rules_has_job(const struct rules_options *o, enum rules_job job)
     case RULES_COUNT:
     case RULES_CLOSED:
     case RULES_HANDOFF:
+    case RULES_LISTING:
         return o->forwards_connections;
     case RULES_DNAT:
     case RULES_HOST:
@@ -107,12 +109,14 @@ static int run_round(struct rules_server *s, struct rd request, struct wr *reply
     if (!relay_request_read(round, request, a))
         return -EINVAL;
     memcpy(t->name, relay_table_name(s->options->owner, t->interface).s, sizeof(t->name));
+    round->opened = wr_growing();
     t->adopts_connections = round->writes && conntrack_adopts_connections();
     r = open_netlink(s);
     if (r == 0)
         r = relay_round_run(s->nl, round, s->packet_fd);
     relay_reply_write(reply, round);
     ip_list_done(&round->moved);
+    wr_done(&round->opened);
     return r;
 }
 
@@ -214,7 +218,10 @@ static int hand_off(struct rules_server *s, struct rd request, struct wr *reply,
     struct handoff_request q;
     int r = handoff_request_read(&q, request, a) ? open_netlink(s) : -EINVAL;
 
-    return r < 0 ? r : handoff_kernel_do(s->nl, s->options->owner, &q, reply);
+    if (r < 0)
+        return r;
+    return q.step >= SHADOW_HOLD ? shadow_kernel_do(s->nl, s->options->owner, &q, reply)
+                                 : handoff_kernel_do(s->nl, s->options->owner, &q, reply);
 }
 
 int rules_server_do(struct rules_server *s, struct rd request, struct wr *reply)
@@ -239,6 +246,7 @@ int rules_server_do(struct rules_server *s, struct rd request, struct wr *reply)
     case RULES_CLOSED:
         return sweep_held(s, request, reply, a);
     case RULES_HANDOFF:
+    case RULES_LISTING:
         return hand_off(s, request, reply, a);
     }
     return -EINVAL;

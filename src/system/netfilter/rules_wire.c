@@ -2,6 +2,7 @@
 #include "netfilter/rules_wire.h"
 
 #include "base/ip_wire.h"
+#include "netfilter/tcp_entry_wire.h"
 
 #include <netinet/in.h>
 #include <string.h>
@@ -131,6 +132,8 @@ static void write_memory(struct wr *w, const struct relay_memory *m)
     wr_u8(w, m->has_synced);
     wr_u8(w, m->has_ipvs);
     wr_u8(w, m->drops_copies);
+    wr_u8(w, m->has_opened);
+    wr_u64(w, m->unnoted);
     wr_u64(w, m->handle);
     wr_u64(w, m->inputs_hash);
     wr_u64(w, m->rules_hash);
@@ -149,6 +152,8 @@ static void read_memory(struct relay_memory *ret, struct rd *r)
     ret->has_synced = read_bool(r);
     ret->has_ipvs = read_bool(r);
     ret->drops_copies = read_bool(r);
+    ret->has_opened = read_bool(r);
+    ret->unnoted = rd_u64(r);
     ret->handle = rd_u64(r);
     ret->inputs_hash = rd_u64(r);
     ret->rules_hash = rd_u64(r);
@@ -228,11 +233,13 @@ void relay_request_write(struct wr *w, const struct relay_round *round)
         write_host(w, &t->peers.hosts[i]);
         wr_u8(w, t->peers.takes_udp[i]);
         wr_u8(w, t->peers.keeps_udp[i]);
+        wr_u8(w, t->peers.is_lost[i]);
     }
     wr_bytes(w, round->work, t->peers.count);
     wr_ip(w, round->test_to);
     write_ips(w, round->withdrawn.items, round->withdrawn.count);
     write_memory(w, &round->memory);
+    wr_u8(w, t->notes_opened);
     wr_u8(w, round->writes);
     if (!round->writes)
         return;
@@ -268,6 +275,7 @@ static void read_order(struct relay_order *ret, struct rd *r, enum ip_family fam
         read_host(&ret->hosts[i], r, family);
         ret->takes_udp[i] = read_bool(r);
         ret->keeps_udp[i] = read_bool(r);
+        ret->is_lost[i] = read_bool(r);
     }
 }
 
@@ -283,6 +291,7 @@ bool relay_request_read(struct relay_round *ret, struct rd r, struct arena *a)
     ret->test_to = rd_ip(&r, t->family);
     ret->withdrawn.items = read_ips(&r, &ret->withdrawn.count, a);
     read_memory(&ret->memory, &r);
+    t->notes_opened = read_bool(&r);
     ret->writes = read_bool(&r);
     if (ret->writes) {
         rd_copy(&r, t->mac, MAC_LEN);
@@ -305,6 +314,8 @@ void relay_reply_write(struct wr *w, const struct relay_round *round)
     wr_u8(w, round->has_table);
     wr_u8(w, round->is_replaced);
     wr_bytes(w, round->work, round->table.peers.count);
+    wr_u32(w, (uint32_t)round->opened.len);
+    wr_bytes(w, round->opened.start, round->opened.len);
     wr_u32(w, (uint32_t)round->moved.count);
     for (size_t i = 0; i < round->moved.count; i++)
         wr_ip(w, round->moved.items[i]);
@@ -316,10 +327,15 @@ void relay_reply_write(struct wr *w, const struct relay_round *round)
 
 void relay_reply_read(struct relay_round *round, struct rd r)
 {
+    struct rd opened;
+
     read_memory(&round->memory, &r);
     round->has_table = read_bool(&r);
     round->is_replaced = read_bool(&r);
     rd_copy(&r, round->work, round->table.peers.count);
+    opened = rd_sub(&r, rd_u32(&r));
+    round->opened = wr_growing();
+    wr_bytes(&round->opened, opened.pos, opened.left);
     for (uint32_t left = rd_u32(&r); left > 0 && !r.bad; left--)
         ip_list_add(&round->moved, rd_ip(&r, round->table.family));
     round->echo_count = 0;
@@ -555,6 +571,8 @@ bool ips_request_read(struct ip **ret, size_t *ret_count, struct rd r, struct ar
 void handoff_request_write(struct wr *w, const struct handoff_request *q)
 {
     wr_u8(w, (uint8_t)q->step);
+    if (q->step >= SHADOW_HOLD)
+        wr_u8(w, q->tag);
     wr_u64(w, (uint64_t)q->deadline.ns);
     wr_u8(w, (uint8_t)q->link_count);
     for (size_t i = 0; i < q->link_count; i++)
@@ -571,6 +589,10 @@ bool handoff_request_read(struct handoff_request *ret, struct rd r, struct arena
 
     require(&r, step < HANDOFF_STEPS);
     *ret = (struct handoff_request){.step = r.bad ? HANDOFF_LIST : (enum handoff_step)step};
+    if (ret->step >= SHADOW_HOLD) {
+        ret->tag = rd_u8(&r);
+        require(&r, ret->tag > 0 && ret->tag <= TCP_TAG_MAX);
+    }
     ret->deadline.ns = (int64_t)rd_u64(&r);
     ret->link_count = rd_u8(&r);
     require(&r, ret->deadline.ns >= 0 && ret->link_count <= HANDOFF_LINKS_MAX);

@@ -29,8 +29,9 @@ enum rules_job {
     RULES_COUNT,     /* flow_groups.h */
     RULES_CLOSED,    /* held_sweep.h */
     RULES_HANDOFF,   /* handoff_kernel.h */
+    RULES_LISTING,   /* the same requests, for SHADOW_LIST */
 };
-enum { RULES_JOBS = RULES_HANDOFF + 1 };
+enum { RULES_JOBS = RULES_LISTING + 1 };
 
 /*
  * A request is a length of 32 bits and that many bytes. An empty request ends the job, and removes

@@ -50,3 +50,21 @@ bool tcp_entry_replace(struct mnl_socket *nl, const struct tcp_entry *old, struc
     (void)tcp_entry_change(nl, tcp_entry_write_create, old); /* nothing else can be tried */
     return false;
 }
+
+bool tcp_entry_find_own(struct mnl_socket *nl, const struct handoff_flow *f, struct tcp_entry *ret)
+{
+    return tcp_entry_find(nl, f->source, f->pod, ret) == 0 &&
+           tcp_entry_leads(ret, f->source, f->pod) && ret->is_open;
+}
+
+bool tcp_entry_find_taken(struct mnl_socket *nl, const struct handoff_flow *f,
+                          struct tcp_entry *ret)
+{
+    return tcp_entry_find(nl, f->client, f->service, ret) == 0 && tcp_entry_was_taken(ret, f) &&
+           ret->is_open;
+}
+
+bool tcp_entry_was_taken(const struct tcp_entry *e, const struct handoff_flow *f)
+{
+    return tcp_entry_leads(e, f->client, f->pod) && ip_eq(e->new_from.ip, f->source.ip);
+}

@@ -11,6 +11,9 @@
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <linux/netlink.h>
 
+/* The kernel uses this bit only in `last_flags`, and clears it before it copies them. */
+enum { TAG_BIT = IP_CT_EXP_CHALLENGE_ACK };
+
 /* --- reading --- */
 
 static bool read_end(struct flow_end *ret, struct rd tuple, bool is_source)
@@ -72,6 +75,8 @@ bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload)
     e.is_closed = e.state == TCP_CONNTRACK_TIME_WAIT || e.state == TCP_CONNTRACK_CLOSE;
     e.is_liberal = (find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL) &
                     find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_REPLY) & IP_CT_TCP_FLAG_BE_LIBERAL) != 0;
+    e.tag = (uint8_t)(((find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL) & TAG_BIT) != 0 ? 1 : 0) |
+                      ((find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_REPLY) & TAG_BIT) != 0 ? 2 : 0));
     *ret = e;
     return true;
 }
@@ -121,13 +126,10 @@ static void put_nat(struct netlink_writer *w, uint16_t type, struct flow_end to)
     netlink_close(w, nat);
 }
 
-/* Without the scales, a new entry would take data for unacknowledged, and expire after five idle
- * minutes. The kernel accepts them only together with their flag. */
-static void put_liberal(struct netlink_writer *w, const struct tcp_entry *created)
+/* `created`: NULL, or the source of the state and the scales. */
+static void put_tcp(struct netlink_writer *w, const struct tcp_entry *created,
+                    struct nf_ct_tcp_flags original, struct nf_ct_tcp_flags reply)
 {
-    const uint8_t bits =
-        IP_CT_TCP_FLAG_BE_LIBERAL | (created != NULL ? IP_CT_TCP_FLAG_WINDOW_SCALE : 0);
-    const struct nf_ct_tcp_flags flags = {bits, bits};
     const size_t info = netlink_open(w, CTA_PROTOINFO), tcp = netlink_open(w, CTA_PROTOINFO_TCP);
 
     if (created != NULL) {
@@ -135,10 +137,18 @@ static void put_liberal(struct netlink_writer *w, const struct tcp_entry *create
         netlink_put(w, CTA_PROTOINFO_TCP_WSCALE_ORIGINAL, &created->scales[0], 1);
         netlink_put(w, CTA_PROTOINFO_TCP_WSCALE_REPLY, &created->scales[1], 1);
     }
-    netlink_put(w, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, &flags, sizeof(flags));
-    netlink_put(w, CTA_PROTOINFO_TCP_FLAGS_REPLY, &flags, sizeof(flags));
+    netlink_put(w, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, &original, sizeof(original));
+    netlink_put(w, CTA_PROTOINFO_TCP_FLAGS_REPLY, &reply, sizeof(reply));
     netlink_close(w, tcp);
     netlink_close(w, info);
+}
+
+static void put_liberal(struct netlink_writer *w, const struct tcp_entry *created, uint8_t more)
+{
+    const uint8_t bits = IP_CT_TCP_FLAG_BE_LIBERAL | more;
+    const struct nf_ct_tcp_flags flags = {bits, bits};
+
+    put_tcp(w, created, flags, flags);
 }
 
 static void begin(struct netlink_writer *w, uint16_t type, uint16_t flags,
@@ -164,7 +174,14 @@ void tcp_entry_write_delete(struct netlink_writer *w, const struct tcp_entry *e)
 void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e)
 {
     begin(w, IPCTNL_MSG_CT_NEW, 0, e);
-    put_liberal(w, NULL);
+    put_liberal(w, NULL, 0);
+}
+
+void tcp_entry_write_tag(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    begin(w, IPCTNL_MSG_CT_NEW, 0, e);
+    put_tcp(w, NULL, (struct nf_ct_tcp_flags){(e->tag & 1) != 0 ? TAG_BIT : 0, TAG_BIT},
+            (struct nf_ct_tcp_flags){(e->tag & 2) != 0 ? TAG_BIT : 0, TAG_BIT});
 }
 
 void tcp_entry_write_timeout(struct netlink_writer *w, const struct tcp_entry *e)
@@ -182,9 +199,24 @@ void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e)
         put_nat(w, CTA_NAT_DST, e->new_to);
     if (!flow_end_eq(e->from, e->new_from))
         put_nat(w, CTA_NAT_SRC, e->new_from);
-    put_liberal(w, e);
+    /* Without the scales, the entry would take data for unacknowledged, and expire after five idle
+     * minutes. The kernel accepts them only together with their flag. */
+    put_liberal(w, e, IP_CT_TCP_FLAG_WINDOW_SCALE);
     put_number(w, CTA_TIMEOUT, e->expires_s);
     put_number(w, CTA_STATUS, IPS_SEEN_REPLY | IPS_ASSURED | IPS_CONFIRMED);
     if (e->mark != 0)
         put_number(w, CTA_MARK, e->mark);
+}
+
+/* In TIME_WAIT, conntrack accepts every packet except a SYN. */
+void tcp_entry_write_bypass(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    begin(w, IPCTNL_MSG_CT_NEW, NLM_F_CREATE | NLM_F_EXCL, e);
+    put_tuple(w, CTA_TUPLE_REPLY, e->new_to, e->from);
+    if (!flow_end_eq(e->from, e->new_from))
+        put_nat(w, CTA_NAT_SRC, e->new_from);
+    put_liberal(w, &(struct tcp_entry){.state = TCP_CONNTRACK_TIME_WAIT},
+                IP_CT_TCP_FLAG_CLOSE_INIT);
+    put_number(w, CTA_TIMEOUT, e->expires_s);
+    put_number(w, CTA_STATUS, IPS_SEEN_REPLY | IPS_CONFIRMED | IPS_FIXED_TIMEOUT);
 }

@@ -5,6 +5,13 @@
 #include "net/netlink_wire.h"
 #include "netfilter/handoff_wire.h"
 
+/*
+ * A tag is a number that we store in an entry, in a TCP flag of each direction that the kernel
+ * never sets there. It has no effect on packets. The next connection with the same ports has no
+ * tag, even if it gets the same entry or the same ID.
+ */
+enum { TCP_TAG_MAX = 3 };
+
 /* A conntrack entry. */
 struct tcp_entry {
     struct flow_end from, to;         /* of the packets that arrive from the side that opened it */
@@ -12,6 +19,7 @@ struct tcp_entry {
     uint32_t mark, expires_s;
     uint8_t scales[2]; /* of the TCP windows, in both directions */
     uint8_t state;     /* enum tcp_conntrack */
+    uint8_t tag;       /* 0: none */
     bool has_zone;
     bool is_offloaded; /* as in struct flow */
     bool is_open;      /* tcp_state_is_open and assured, or offloaded */
@@ -22,10 +30,15 @@ struct tcp_entry {
 /* `payload` follows the netlink header. Returns false if it is malformed or not TCP. */
 bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload);
 
-/* Each writes one request. The first four identify the entry by `from` and `to`. */
+/* Each writes one request. The first five identify the entry by `from` and `to`. */
 void tcp_entry_write_get(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_delete(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e);
+void tcp_entry_write_tag(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_timeout(struct netlink_writer *w, const struct tcp_entry *e);
 /* The new entry is liberal, because it has not seen the handshake. */
 void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e);
+/* A bypass passes the packets from `from` to `to` with the source NAT of the entry, but does not
+ * claim their replies. A SYN replaces it, and a full table evicts it. Its reply tuple leads from
+ * `new_to` to `new_from`, and must be one that no packet has. */
+void tcp_entry_write_bypass(struct netlink_writer *w, const struct tcp_entry *e);

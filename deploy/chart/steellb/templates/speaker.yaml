@@ -146,6 +146,10 @@ spec:
             - name: STEELLB_FORWARD_UDP
               value: "true"
             {{- end }}
+            {{- if eq (toString $own.protectConnections) "false" }}
+            - name: STEELLB_PROTECT_CONNECTIONS
+              value: "false"
+            {{- end }}
             {{- if not (has (toString $own.masqueradeBit) (list "14" "<nil>")) }}
             - name: STEELLB_MASQUERADE_BIT
               value: {{ int $own.masqueradeBit | quote }}

@@ -27,6 +27,25 @@ static void a_hello_has_these_bytes(void **state)
     assert_memory_equal(bytes, hello, sizeof(hello));
 }
 
+static void the_epoch_follows_the_name(void **state)
+{
+    uint8_t bytes[RELAY_HELLO_MAX];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+    struct rd r = rd_from(hello, sizeof(hello));
+    struct relay_hello h;
+
+    (void)state;
+    assert_int_equal(relay_hello_read(&h, &r), 0);
+    assert_int_equal(h.shadow_epoch, 0);
+    h.shadow_epoch = 0x01020305;
+    relay_hello_write(&w, &h);
+    assert_memory_equal(bytes, hello, sizeof(hello));
+    assert_memory_equal(bytes + sizeof(hello), "\1\2\3\5", 4);
+    r = rd_from(bytes, w.len);
+    assert_int_equal(relay_hello_read(&h, &r), 0);
+    assert_int_equal(h.shadow_epoch, 0x01020305);
+}
+
 /* Reads the hello with one changed byte, and with one more at its end. */
 static int read_with(size_t at, uint8_t value)
 {
@@ -72,6 +91,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_hello_has_these_bytes),
+        cmocka_unit_test(the_epoch_follows_the_name),
         cmocka_unit_test(accepts_extensions_and_rejects_bad_fields),
         cmocka_unit_test(test_packets_have_valid_checksums),
     };

@@ -184,6 +184,7 @@ exports:
       netAdmin: null
       forwardConnections: true
       forwardUDP: false
+      protectConnections: true
       avoidDeadNodes: true
       masqueradeBit: 14
       drainDelay: ""

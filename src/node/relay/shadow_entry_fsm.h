@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The entry node's side of shadows.h. It has a record for each of its long connections, whose
+ * result is HANDOFF_OK while the Pod's node has a confirmed shadow. Pure.
+ *
+ * Every message follows a lookup in conntrack. That lookup is what confirms a token.
+ */
+#pragma once
+
+#include "relay/shadow_table.h"
+
+/* None of them may call this module. */
+struct shadow_entry_hooks {
+    /* Sets `f->via`. With HANDOFF_OK and HANDOFF_NO_PEER, it also sets *ret_peer. */
+    enum handoff_result (*place)(void *arg, struct handoff_flow *f, uint64_t *ret_peer);
+    bool (*is_keeper)(void *arg, uint64_t peer); /* it can keep shadows now */
+    void (*send)(void *arg, uint64_t peer, const struct handoff_flow *f);
+    void *arg;
+};
+
+struct shadow_entry {
+    struct shadow_entry_hooks hooks;
+    struct shadow_table table;
+    uint32_t attempt;
+    struct mono repeat_at;
+};
+
+void shadow_entry_init(struct shadow_entry *e, struct shadow_entry_hooks hooks, uint32_t random);
+void shadow_entry_done(struct shadow_entry *e);
+
+/* The connection may be open. It may be reported many times, with the time of its SYN if that is
+ * known. Returns false if the table is full. */
+bool shadow_entry_on_opened(struct shadow_entry *e, const struct handoff_flow *f, struct mono syn);
+/* The peer has come, gone, or lost its shadows. */
+void shadow_entry_on_peer(struct shadow_entry *e, uint64_t peer);
+void shadow_entry_on_reply(struct shadow_entry *e, struct mono now, uint64_t peer,
+                           const struct handoff_flow *f);
+
+/* Repeats the messages that are due. Returns when to call it again, or "never". */
+struct mono shadow_entry_tick(struct shadow_entry *e, struct mono now);
+/* Fills the empty request, if there is work. The second function must follow before the next call.
+ */
+void shadow_entry_next(struct shadow_entry *e, struct mono now, struct shadow_work *ret);
+void shadow_entry_on_kernel(struct shadow_entry *e, struct mono now, const struct shadow_work *w);

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The side of shadows.h on the Pod's node. It keeps the shadows, and adopts their connections.
+ * Pure.
+ *
+ * It waits for each result of the kernel before it decides again. An adoption therefore never
+ * overtakes the request that has tagged another client's entry.
+ */
+#pragma once
+
+#include "relay/shadow_table.h"
+
+enum shadow_health { SHADOW_PEER_UNSURE, SHADOW_PEER_ALIVE, SHADOW_PEER_DEAD };
+
+/* None of them may call this module. */
+struct shadow_pod_hooks {
+    enum handoff_result (*admit)(void *arg, uint64_t peer, const struct handoff_flow *f);
+    enum shadow_health (*health)(void *arg, uint64_t peer);
+    void (*send)(void *arg, uint64_t peer, const struct handoff_flow *f);
+    void *arg;
+};
+
+struct shadow_pod {
+    struct shadow_pod_hooks hooks;
+    struct shadow_table kept;    /* the result is HANDOFF_OK or HANDOFF_UNCONFIRMED */
+    struct shadow_table adopted; /* until the entry node has had time to delete its entry */
+    struct shadow_work heard;    /* for SHADOW_TAG */
+    uint32_t token;
+    int64_t renew_ns;             /* between two renewals of an adopted entry; the caller sets it */
+    uint64_t adoptions, failures; /* of connections */
+};
+
+void shadow_pod_init(struct shadow_pod *p, struct shadow_pod_hooks hooks, uint32_t random);
+void shadow_pod_done(struct shadow_pod *p);
+
+void shadow_pod_on_shadow(struct shadow_pod *p, uint64_t peer, const struct handoff_flow *f);
+void shadow_pod_on_death(struct shadow_pod *p); /* of any peer */
+
+/* Fills the empty request, if there is work. The second function must follow before the next call.
+ */
+void shadow_pod_next(struct shadow_pod *p, struct mono now, struct shadow_work *ret);
+void shadow_pod_on_kernel(struct shadow_pod *p, struct mono now, const struct shadow_work *w);

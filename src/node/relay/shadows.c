@@ -1,0 +1,452 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Connects the two state machines with gossip, the relay tables and the rules process. */
+#include "relay/shadows.h"
+
+#include "base/fd.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/timer.h"
+#include "net/local_socket.h"
+#include "net/sysctl.h"
+#include "netfilter/conntrack.h"
+#include "netfilter/tcp_entry_wire.h"
+#include "relay/handoff_post.h"
+#include "relay/shadow_entry_fsm.h"
+#include "relay/shadow_peers.h"
+#include "relay/shadow_pod_fsm.h"
+
+#include <event2/util.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define HOLD_WAIT_NS (20 * NS_PER_MS)
+#define TELL_NS (250 * NS_PER_MS)      /* between the hellos during an adoption */
+#define TELL_MAX_NS (30 * NS_PER_SEC)  /* a stuck rules process must not hold resets for good */
+#define LIST_NS (600 * NS_PER_SEC)     /* a listing also finds the rare cases that no SYN shows */
+#define LIST_FULL_NS (30 * NS_PER_SEC) /* while there is no room for all connections */
+#define LIST_PAUSE_NS (2 * NS_PER_SEC)
+#define REST_NS (5 * NS_PER_SEC)
+
+enum {
+    LIST_SHARE = 20,      /* listings take at most this fraction of the time */
+    REPORTS_MAX = 2048,   /* connections that one turn of the loop takes from an inbox */
+    INBOX_MAX = 16 << 20, /* bytes */
+};
+
+/* Connections that wait for the entry node's state machine. */
+struct inbox {
+    struct wr bytes;
+    size_t read;
+};
+
+struct shadows {
+    struct handoff_checks checks;
+    struct handoff_post post;
+    struct relay_members *members;
+    void (*hurry)(void *arg);
+    void *arg;
+    struct shadow_peers peers;
+    struct timer work;
+    struct mono checked; /* the last use of `checks` */
+    enum handoff_result obstacle;
+    int tag_fd; /* reserves the tag */
+    uint8_t tag;
+
+    struct shadow_entry entry;
+    struct shadow_work entry_work;
+    struct inbox opened, listed;
+    struct mono list_at, list_allowed, list_began; /* the last one is unset between listings */
+    size_t refused;                                /* connections, since the last listing */
+
+    struct shadow_pod pod;
+    struct shadow_work pod_work;
+    struct mono adoption_began, told;
+    uint64_t adoptions, failures; /* before this adoption */
+};
+
+/* A speaker that has left the gossip takes all others for dead. */
+static bool is_on(const struct shadows *s)
+{
+    return s != NULL && s->obstacle == HANDOFF_OK && !s->members->is_leaving;
+}
+
+/* --- hooks --- */
+
+static enum handoff_result place(void *arg, struct handoff_flow *f, uint64_t *ret_peer)
+{
+    struct shadows *s = arg;
+    const char *node = NULL;
+    const enum handoff_result result = handoff_checks_shadow(&s->checks, f, &node);
+
+    s->checked = mono_now();
+    if (result == HANDOFF_OK || result == HANDOFF_NO_PEER)
+        *ret_peer = handoff_id_of(node);
+    return result;
+}
+
+static enum handoff_result admit(void *arg, uint64_t peer, const struct handoff_flow *f)
+{
+    struct shadows *s = arg;
+    const struct known_node *from = handoff_node_with(s->checks.options->membership, peer);
+
+    s->checked = mono_now();
+    return from != NULL ? handoff_checks_keep(&s->checks, f, from->name) : HANDOFF_NO_PEER;
+}
+
+static bool is_keeper(void *arg, uint64_t peer)
+{
+    const struct shadows *s = arg;
+
+    return shadow_peers_is_keeper(&s->peers, peer);
+}
+
+static enum shadow_health health(void *arg, uint64_t peer)
+{
+    const struct shadows *s = arg;
+
+    return shadow_peers_health(&s->peers, peer);
+}
+
+static void send_shadow(void *arg, uint64_t peer, const struct handoff_flow *f)
+{
+    struct shadows *s = arg;
+
+    handoff_post_send(&s->post, peer, HANDOFF_SHADOW, f);
+}
+
+static void send_reply(void *arg, uint64_t peer, const struct handoff_flow *f)
+{
+    struct shadows *s = arg;
+
+    handoff_post_send(&s->post, peer, HANDOFF_SHADOWED, f);
+}
+
+/* --- the rules process --- */
+
+static void ask(struct shadows *s, struct handoff_request q, rules_reply_fn fn)
+{
+    q.tag = s->tag;
+    handoff_post_ask(&s->post, &q, fn, s);
+}
+
+static void ask_for(struct shadows *s, const struct shadow_work *w, rules_reply_fn fn)
+{
+    if (w->count > 0)
+        ask(s,
+            (struct handoff_request){
+                .step = w->step, .flows = w->flows, .count = w->count, .deadline = w->deadline},
+            fn);
+}
+
+static void read_results(struct shadow_work *w, int result, struct rd rest)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        if (result < 0)
+            w->flows[i].result = HANDOFF_KERNEL;
+        else
+            w->flows[i] = handoff_flow_read(&rest);
+    }
+}
+
+static void on_entry_work(void *arg, int result, struct rd rest)
+{
+    struct shadows *s = arg;
+
+    read_results(&s->entry_work, result, rest);
+    shadow_entry_on_kernel(&s->entry, mono_now(), &s->entry_work);
+    shadow_work_done(&s->entry_work);
+    timer_soon(&s->work);
+}
+
+static void on_pod_work(void *arg, int result, struct rd rest)
+{
+    struct shadows *s = arg;
+
+    read_results(&s->pod_work, result, rest);
+    shadow_pod_on_kernel(&s->pod, mono_now(), &s->pod_work);
+    shadow_work_done(&s->pod_work);
+    timer_soon(&s->work);
+}
+
+/* --- finding the connections --- */
+
+/* Returns whether more are left. */
+static bool read_inbox(struct shadows *s, struct inbox *in)
+{
+    struct rd r = rd_from(in->bytes.start, in->bytes.len);
+
+    rd_skip(&r, in->read);
+    for (size_t i = 0; i < REPORTS_MAX && r.left > 0; i++) {
+        const struct handoff_flow f = handoff_flow_read(&r);
+        const struct mono syn = {in == &s->opened ? (int64_t)rd_u64(&r) : 0};
+
+        if (shadow_entry_on_opened(&s->entry, &f, syn))
+            continue;
+        s->refused += in == &s->listed; /* the set reports a connection several times */
+        s->list_at = mono_earlier(s->list_at, mono_add(mono_now(), LIST_FULL_NS));
+    }
+    in->read = r.left > 0 ? in->bytes.len - r.left : 0;
+    if (r.left == 0)
+        wr_done(&in->bytes);
+    return r.left > 0;
+}
+
+static void on_listed(void *arg, int result, struct rd rest)
+{
+    struct shadows *s = arg;
+    const struct mono now = mono_now();
+
+    s->list_allowed = mono_add(now, LIST_PAUSE_NS + LIST_SHARE * mono_sub(now, s->list_began));
+    s->list_began = (struct mono){0};
+    if (result < 0)
+        s->list_at = mono_earlier(s->list_at, mono_add(now, LIST_FULL_NS));
+    s->refused = s->listed.bytes.len = s->listed.read = 0;
+    wr_bytes(&s->listed.bytes, rest.pos, rest.left);
+    timer_soon(&s->work);
+}
+
+static void list_if_due(struct shadows *s, struct mono now)
+{
+    if (mono_before(now, s->list_at) || mono_before(now, s->list_allowed) ||
+        mono_is_set(s->list_began) || s->checks.links->count == 0)
+        return;
+    s->list_began = now;
+    s->list_at = mono_add(now, LIST_NS);
+    ask(s, (struct handoff_request){.step = SHADOW_LIST, .ips = *s->checks.addresses}, on_listed);
+}
+
+void shadows_on_link(struct shadows *s, const struct relay_link *l)
+{
+    if (!is_on(s))
+        return;
+    if (l->has_gap || s->opened.bytes.len > INBOX_MAX)
+        s->list_at = mono_now();
+    if (s->opened.bytes.len <= INBOX_MAX)
+        wr_bytes(&s->opened.bytes, l->round.opened.start, l->round.opened.len);
+}
+
+/* --- adoption --- */
+
+/* An entry that sees no ACKs gets the shorter of these timeouts. */
+static int64_t renew_ns(void)
+{
+    const uint32_t a = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_unacknowledged", 300);
+    const uint32_t b = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_max_retrans", 300);
+    const uint32_t seconds = a < b ? a : b;
+
+    return (1 + (seconds < 300 ? seconds : 300)) * NS_PER_SEC / 4;
+}
+
+/* The peers hold the packets that no node knows while these hellos come. The new epoch makes an
+ * entry node that is alive after all send its shadows again. */
+static void note_adoption(struct shadows *s, struct mono now)
+{
+    const bool adopts = s->pod_work.count > 0 && s->pod_work.step == SHADOW_ADOPT;
+
+    if (adopts && !mono_is_set(s->adoption_began)) {
+        s->adoption_began = now;
+        s->adoptions = s->pod.adoptions;
+        s->failures = s->pod.failures;
+        s->pod.renew_ns = renew_ns();
+    }
+    if (adopts && mono_sub(now, s->told) >= TELL_NS &&
+        mono_sub(now, s->adoption_began) < TELL_MAX_NS) {
+        s->told = now;
+        relay_members_tell_shadows(s->members, now, true);
+        s->hurry(s->arg);
+    }
+    if (adopts || !mono_is_set(s->adoption_began))
+        return;
+    ask(s, (struct handoff_request){.step = SHADOW_THAW}, NULL);
+    s->members->shadow_epoch += 2;
+    relay_members_tell_shadows(s->members, now, false);
+    if (s->pod.adoptions + s->pod.failures > s->adoptions + s->failures)
+        log_info("adopted the connections of a dead node", F_S("event", "adoption"),
+                 F_U("count", s->pod.adoptions - s->adoptions),
+                 F_U("failed", s->pod.failures - s->failures),
+                 F_U("ms", (uint64_t)(mono_sub(now, s->adoption_began) / NS_PER_MS)));
+    s->adoption_began = (struct mono){0};
+}
+
+/* A node that is dying can still answer a search, without knowing its connections any more. */
+static void hold(struct shadows *s)
+{
+    const struct relay_links *links = s->checks.links;
+    struct mono until = mono_now();
+    bool has_grown = false;
+
+    for (size_t i = 0; i < links->count; i++) {
+        const struct mono at = relay_fsm_hold_until(&links->items[i]->fsm);
+
+        has_grown |= mono_before(mono_now(), at) && mono_before(links->items[i]->hold_until, at);
+        until = mono_before(until, at) ? at : until;
+    }
+    if (!has_grown)
+        return;
+    ask(s, (struct handoff_request){.step = SHADOW_HOLD, .deadline = until}, NULL);
+    (void)rules_channel_wait(rules_process_channel(RULES_HANDOFF),
+                             mono_add(mono_now(), HOLD_WAIT_NS));
+}
+
+void shadows_on_members(struct shadows *s)
+{
+    if (!is_on(s) || !shadow_peers_read_health(&s->peers, s->checks.options->membership))
+        return;
+    relay_members_update(s->members, mono_now());
+    hold(s);
+    shadow_pod_on_death(&s->pod);
+    timer_soon(&s->work);
+}
+
+/* --- events --- */
+
+static void on_work(void *arg)
+{
+    struct shadows *s = arg;
+    const struct mono now = mono_now();
+    bool has_more;
+
+    if (!is_on(s))
+        return;
+    if (s->pod_work.count == 0) {
+        shadow_pod_next(&s->pod, now, &s->pod_work);
+        ask_for(s, &s->pod_work, on_pod_work);
+    }
+    note_adoption(s, now);
+    has_more = read_inbox(s, &s->opened) || read_inbox(s, &s->listed);
+    timer_at(&s->work, shadow_entry_tick(&s->entry, now));
+    if (mono_is_set(s->adoption_began) && !timer_is_pending(&s->work))
+        timer_in(&s->work, TELL_NS);
+    if (has_more)
+        timer_in(&s->work, NS_PER_MS);
+    if (s->entry_work.count == 0) {
+        shadow_entry_next(&s->entry, now, &s->entry_work);
+        ask_for(s, &s->entry_work, on_entry_work);
+    }
+    handoff_post_flush(&s->post);
+}
+
+static void on_keeper(void *arg, uint64_t peer)
+{
+    struct shadows *s = arg;
+
+    shadow_entry_on_peer(&s->entry, peer);
+    if (is_keeper(s, peer))
+        s->list_at = mono_now(); /* it should get all connections, even one that no SYN has shown */
+}
+
+void shadows_on_round(struct shadows *s)
+{
+    const struct mono now = mono_now();
+
+    if (s == NULL)
+        return;
+    s->obstacle = handoff_checks_obstacle(&s->checks);
+    if (!is_on(s))
+        return;
+    if (mono_is_set(s->checked) && mono_sub(now, s->checked) >= REST_NS) {
+        handoff_checks_rest(&s->checks);
+        s->checked = (struct mono){0};
+    }
+    shadow_peers_read_keepers(&s->peers, s->checks.links, on_keeper, s);
+    if (!mono_is_set(s->adoption_began)) /* it would slow the adoption down */
+        list_if_due(s, now);
+    on_work(s);
+}
+
+void shadows_heard(struct shadows *s, const struct handoff_note *note)
+{
+    if (!is_on(s))
+        return;
+    for (const struct handoff_flow *f = note->flows; f < note->flows + note->count; f++) {
+        if (note->kind == HANDOFF_SHADOW)
+            shadow_pod_on_shadow(&s->pod, note->sender, f);
+        else
+            shadow_entry_on_reply(&s->entry, mono_now(), note->sender, f);
+    }
+    timer_soon(&s->work);
+}
+
+struct shadows_report shadows_report(const struct shadows *s)
+{
+    struct shadows_report r = {.obstacle = s->obstacle,
+                               .kept = s->pod.kept.results[HANDOFF_OK],
+                               .adopted = s->pod.adoptions};
+
+    memcpy(r.connections, s->entry.table.results, sizeof(r.connections));
+    r.connections[HANDOFF_FULL] += s->refused;
+    return r;
+}
+
+/* --- start and end --- */
+
+/* Two installations can serve the same Pod. With one tag, the entry that one of them has tagged
+ * would revive the stale shadow of the other. */
+static int reserve_tag(uint8_t *ret)
+{
+    int fd = -1;
+
+    for (*ret = 1; *ret <= TCP_TAG_MAX; ++*ret) {
+        char name[32];
+
+        (void)snprintf(name, sizeof(name), "steellb-shadows-%d", *ret);
+        fd = local_socket_listen(name);
+        if (fd >= 0)
+            break;
+    }
+    return fd;
+}
+
+struct shadows *shadows_new(const struct handoff_checks *checks, struct relay_members *members,
+                            void (*hurry)(void *arg), void *arg)
+{
+    uint32_t random[3];
+    struct shadows *s;
+    uint8_t tag;
+    const int fd = checks->options->protects ? reserve_tag(&tag) : -1;
+
+    if (fd < 0 && checks->options->protects)
+        log_warn("connections are not protected, because three other speakers on this node do that",
+                 F_S("op", "forwarding"), F_S("error", strerror(-fd)));
+    if (fd < 0)
+        return NULL;
+    s = xcalloc(1, sizeof(*s));
+    s->checks = *checks;
+    s->post = (struct handoff_post){.options = checks->options, .links = checks->links};
+    s->members = members;
+    s->hurry = hurry;
+    s->arg = arg;
+    s->tag = tag;
+    s->tag_fd = fd;
+    s->opened.bytes = wr_growing();
+    s->listed.bytes = wr_growing();
+    s->list_at = mono_now();
+    evutil_secure_rng_get_bytes(random, sizeof(random));
+    members->shadow_epoch = random[0] | 1;
+    shadow_entry_init(&s->entry, (struct shadow_entry_hooks){place, is_keeper, send_shadow, s},
+                      random[1]);
+    shadow_pod_init(&s->pod, (struct shadow_pod_hooks){admit, health, send_reply, s}, random[2]);
+    timer_init(&s->work, checks->options->base, LOOP_PRIORITY_USUAL, on_work, s);
+    return s;
+}
+
+struct shadows *shadows_free(struct shadows *s)
+{
+    if (s == NULL)
+        return NULL;
+    rules_channel_end(rules_process_channel(RULES_LISTING));
+    timer_stop(&s->work);
+    shadow_entry_done(&s->entry);
+    shadow_pod_done(&s->pod);
+    shadow_work_done(&s->entry_work);
+    shadow_work_done(&s->pod_work);
+    shadow_peers_done(&s->peers);
+    wr_done(&s->opened.bytes);
+    wr_done(&s->listed.bytes);
+    handoff_post_done(&s->post);
+    handoff_checks_rest(&s->checks);
+    fd_closep(&s->tag_fd);
+    free(s);
+    return NULL;
+}

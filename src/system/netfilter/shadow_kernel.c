@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "netfilter/shadow_kernel.h"
+
+#include "base/mem.h"
+#include "netfilter/conntrack.h"
+#include "netfilter/freeze_table.h"
+#include "netfilter/relay_table.h"
+#include "netfilter/tcp_entry.h"
+
+#include <errno.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
+
+enum { RESET_S = 10 }; /* conntrack's timeout after a reset */
+
+static const enum ip_family families[] = {IP_V4, IP_V6};
+
+/* --- the entry node --- */
+
+struct listing {
+    const struct ip_list *ips;
+    struct wr *reply;
+    size_t count;
+};
+
+/* It lists more than a speaker can keep, so that the rest is counted. */
+static void list_entry(void *arg, const struct nlmsghdr *message)
+{
+    struct listing *l = arg;
+    struct handoff_flow f;
+    struct tcp_entry e;
+
+    if (!tcp_entry_decode(&e, netlink_payload(message, 0)) || !e.is_open ||
+        !ip_list_has(l->ips, e.to.ip) || l->count++ >= 4 * (size_t)SHADOWS_MAX)
+        return;
+    f = handoff_flow_of(e.from, e.to);
+    handoff_flow_write(l->reply, &f);
+}
+
+static enum handoff_result look_up(struct mnl_socket *nl, struct handoff_flow *f)
+{
+    struct tcp_entry e;
+    const int r = tcp_entry_find(nl, f->client, f->service, &e);
+
+    if (r < 0 && r != -ENOENT)
+        return HANDOFF_KERNEL;
+    if (r < 0 || !e.is_open || !flow_end_eq(e.from, f->client))
+        return HANDOFF_UNTRACKED;
+    f->pod = e.new_to;
+    f->source = e.new_from;
+    if (ip_eq(e.from.ip, e.new_from.ip))
+        return HANDOFF_LOCAL_POD;
+    return e.mark != 0 || e.has_zone || e.is_offloaded ? HANDOFF_MARKED : HANDOFF_OK;
+}
+
+/* --- the Pod's node --- */
+
+static enum handoff_result verify(struct mnl_socket *nl, const struct handoff_flow *f, uint8_t tag,
+                                  struct tcp_entry *ret)
+{
+    return tcp_entry_find_own(nl, f, ret) && ret->tag == tag && !ret->is_offloaded
+               ? HANDOFF_OK
+               : HANDOFF_UNTRACKED;
+}
+
+static bool is_bypass(const struct tcp_entry *e, const struct handoff_flow *f)
+{
+    return tcp_entry_leads(e, f->source, f->client);
+}
+
+/* Only an adoption leaves a bypass. A hand-off must release its entries by itself. */
+static enum handoff_result put_tag(struct mnl_socket *nl, const struct handoff_flow *f, uint8_t tag)
+{
+    struct tcp_entry e;
+
+    if (!tcp_entry_find_own(nl, f, &e))
+        return is_bypass(&e, f) ? HANDOFF_KNOWN : HANDOFF_UNTRACKED;
+    if (e.is_offloaded)
+        return HANDOFF_MARKED;
+    if (e.tag == tag)
+        return HANDOFF_OK;
+    e.tag = tag;
+    return tcp_entry_change(nl, tcp_entry_write_tag, &e) == 0 ? HANDOFF_UNCONFIRMED
+                                                              : HANDOFF_KERNEL;
+}
+
+static bool has_same_ips_as_earlier(const struct handoff_flow *first, const struct handoff_flow *f)
+{
+    for (const struct handoff_flow *e = f; e-- > first;) {
+        if (e->result == HANDOFF_OK && ip_eq(e->pod.ip, f->pod.ip) &&
+            ip_eq(e->source.ip, f->source.ip))
+            return true;
+    }
+    return false;
+}
+
+/* Freezing pairs of IPs is far quicker than freezing each flow. The bypass takes over from it. */
+static int freeze(struct mnl_socket *nl, const char *owner, const struct handoff_request *q)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < ARRAY_SIZE(families) && r == 0; i++) {
+        struct flow_keys k = {.family = families[i], .bytes = wr_growing()};
+
+        for (struct handoff_flow *f = q->flows; f < q->flows + q->count; f++) {
+            struct tcp_entry own;
+
+            if (f->client.ip.family != k.family || has_same_ips_as_earlier(q->flows, f))
+                continue;
+            f->result = tcp_entry_find_own(nl, f, &own) ? HANDOFF_OK : HANDOFF_UNTRACKED;
+            flow_keys_add(&k, f->source, f->pod);
+            flow_keys_add(&k, f->pod, f->result == HANDOFF_OK ? own.new_from : f->source);
+        }
+        r = freeze_table_add(nl, owner, &k);
+        wr_done(&k.bytes);
+    }
+    return r;
+}
+
+/* The entry node may only seem dead. The bypass then delivers what it still sends. All changes are
+ * one system call, which halves the time. */
+static enum handoff_result adopt(struct mnl_socket *nl, const struct handoff_flow *f, uint8_t tag,
+                                 uint32_t established_s)
+{
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+    struct tcp_entry own, other, taken, bypass;
+    const bool has_other = tcp_entry_find(nl, f->client, f->service, &other) == 0;
+
+    /* An open entry belongs to a newer connection of the client. */
+    if ((has_other && other.is_open) || verify(nl, f, tag, &own) != HANDOFF_OK)
+        return HANDOFF_UNTRACKED;
+    taken = bypass = own;
+    taken.from = bypass.new_to = f->client;
+    taken.to = f->service;
+    bypass.expires_s = established_s;
+    if (has_other)
+        tcp_entry_write_delete(&w, &other);
+    tcp_entry_write_delete(&w, &own);
+    tcp_entry_write_create(&w, &taken);
+    tcp_entry_write_bypass(&w, &bypass);
+    if (netlink_exchange(nl, &w, NULL, NULL) == 0 || tcp_entry_find_taken(nl, f, &taken))
+        return HANDOFF_OK;
+    /* Nothing else can be tried if these fail. */
+    (void)tcp_entry_change(nl, tcp_entry_write_delete, &own);
+    (void)tcp_entry_change(nl, tcp_entry_write_create, &own);
+    return HANDOFF_KERNEL;
+}
+
+/* While the client's packets take the bypass, the entry sees neither ACKs nor a reset. The bypass
+ * is deleted by its reply tuple, which a successor does not have. */
+static enum handoff_result renew(struct mnl_socket *nl, const struct handoff_flow *f,
+                                 uint32_t established_s)
+{
+    struct tcp_entry e, bypass;
+    const bool is_open = tcp_entry_find_taken(nl, f, &e);
+    const bool has_bypass =
+        tcp_entry_find(nl, f->source, f->pod, &bypass) == 0 && is_bypass(&bypass, f);
+    const bool is_reset = has_bypass && bypass.state == TCP_CONNTRACK_CLOSE;
+
+    e.expires_s = is_reset ? RESET_S : established_s;
+    if (is_open && e.state == TCP_CONNTRACK_ESTABLISHED)
+        (void)tcp_entry_change(nl, tcp_entry_write_timeout, &e); /* the next call tries again */
+    if (has_bypass && (!is_open || is_reset))
+        (void)tcp_entry_change(nl, tcp_entry_write_delete, /* otherwise it expires */
+                               &(struct tcp_entry){.from = bypass.new_to, .to = bypass.new_from});
+    return is_open ? HANDOFF_OK : HANDOFF_UNTRACKED;
+}
+
+/* --- any node --- */
+
+static void hold(struct mnl_socket *nl, const char *owner, const struct handoff_request *q)
+{
+    const int64_t ms = mono_sub(q->deadline, mono_now()) / NS_PER_MS;
+
+    for (size_t i = 0; i < q->link_count && ms > 0 && ms < RELAY_LEASE_MS; i++) {
+        for (size_t k = 0; k < ARRAY_SIZE(families); k++) /* the link may lack the family */
+            (void)relay_table_hold(nl, relay_table_name(owner, q->links[i]).s, families[k],
+                                   (uint32_t)ms);
+    }
+}
+
+int shadow_kernel_do(struct mnl_socket *nl, const char *owner, const struct handoff_request *q,
+                     struct wr *reply)
+{
+    const uint32_t established_s = q->step >= SHADOW_ADOPT ? conntrack_established_s() : 0;
+    const int r = q->step == SHADOW_ADOPT ? freeze(nl, owner, q) : 0;
+
+    if (q->step == SHADOW_LIST)
+        return conntrack_each(list_entry, &(struct listing){&q->ips, reply, 0});
+    if (q->step == SHADOW_HOLD)
+        hold(nl, owner, q);
+    if (q->step == SHADOW_THAW)
+        freeze_table_delete(nl, owner, false);
+    for (struct handoff_flow *f = q->flows; r == 0 && f < q->flows + q->count; f++) {
+        f->result = q->step == SHADOW_LOOK_UP ? look_up(nl, f)
+                    : q->step == SHADOW_TAG   ? put_tag(nl, f, q->tag)
+                    : q->step == SHADOW_ADOPT ? adopt(nl, f, q->tag, established_s)
+                    : q->step == SHADOW_RENEW ? renew(nl, f, established_s)
+                                              : verify(nl, f, q->tag, &(struct tcp_entry){0});
+        handoff_flow_write(reply, f);
+    }
+    return r;
+}
