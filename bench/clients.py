@@ -5,7 +5,7 @@
     bench/clients.py                                                    the events of the group `health`, with SteelLB and MetalLB
     bench/clients.py --only stall2,crash --products steellb --rounds 3
     bench/clients.py --only upgrade --products 50a9457,metallb --fail-on-loss
-    bench/clients.py --only rolling-reboot --products steellb --fail-on-break
+    bench/clients.py --only restart --products steellb --fail-on-break
     bench/clients.py --cilium --only outages,pods                       with Cilium in place of kube-proxy
 
 It counts broken TCP connections, lost new connections and the longest gap of a UDP flow, for Layer 2 and BGP and for both traffic

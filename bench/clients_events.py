@@ -21,7 +21,6 @@ from lab.programs import PATIENCE
 GIVE_UP_S = 60
 SPREAD_S = 3  # for a change of one node to reach the other speakers
 IDLE = 50  # connections to each IP, in addition to the busy ones; that makes 1,200 to the eight IPs of three nodes
-MIN_PASSING = 20  # with fewer connections through a node in one of the modes, its reboot would prove little
 BOOT_ORDERS = ("together", "speaker first", "kube-proxy first")
 
 
@@ -203,19 +202,6 @@ def reboot(cluster: Cluster, meter: Meter, node: str) -> None:
             recover(cluster)
 
 
-def shut_down(cluster: Cluster, node: str, by_kubelet: bool) -> None:
-    network = cluster.network
-    layer2 = network.passing_through(node, [ip for pair in network.layer2.values() for ip in pair])
-    bgp = network.passing_through(node, network.bgp)
-    say(f"{node} shuts down as with {'the kubelet' if by_kubelet else 'systemd'}; "
-        f"{layer2} Layer 2 and {bgp} BGP connections pass through it to Pods on other nodes")
-    assert min(layer2, bgp) >= MIN_PASSING, f"too few connections depend on {node}"
-    with cluster.hand_offs(node) as counts:
-        cluster.lab.shut_down(node, by_kubelet)
-        cluster.lab.power_off(node)
-    say(f"{node} is off; its speaker has logged the hand-off of {sum(counts)} connections")
-
-
 def boot(cluster: Cluster, node: str, order: str) -> None:
     """Starts the programs of a node that has been powered on."""
     def container_of(pod: dict) -> str | None:
@@ -238,29 +224,6 @@ def boot(cluster: Cluster, node: str, order: str) -> None:
     cluster.admin.until(kubelets.is_ready, "Node", node)
 
 
-def rolling_reboot(cluster: Cluster, meter: Meter, first: str) -> None:
-    """Each round begins with another node, so three rounds combine both kinds of shutdown with each order of the boot."""
-    def reboot_one(node: str, by_kubelet: bool) -> None:
-        meter.tell("stop", *(pod["metadata"]["name"] for pod in cluster.pods() if pod["spec"]["nodeName"] == node))
-        say(f"{node} is drained")
-        cluster.lab.kubectl("drain", node, "--ignore-daemonsets", "--delete-emptydir-data")
-        shut_down(cluster, node, by_kubelet)
-        time.sleep(15)
-        cluster.lab.power_on(node)
-        boot(cluster, node, BOOT_ORDERS[nodes.index(node)])
-        cluster.lab.kubectl("uncordon", node)
-        wait(lambda: network.next_hops(network.bgp[0]) == len(nodes) and network.owners(network.layer2[node][:1]) == [node],
-             f"{node} announces the IPs with the policy Cluster")
-        cluster.until_deployed(len(nodes))
-        meter.tell("wake")  # otherwise the next drain would hide the idle connections that this reboot has broken
-
-    nodes, network = cluster.nodes, cluster.network
-    cluster.deploy(len(nodes))
-    with meter.measure("each node is rebooted after `kubectl drain`", *nodes, idle=IDLE):
-        for i in range(len(nodes)):
-            reboot_one(nodes[(nodes.index(first) + i) % len(nodes)], by_kubelet=i == 1)
-
-
 def maintenance(cluster: Cluster, meter: Meter, node: str) -> None:
     """The node's Pod has left the Services before. MetalLB cannot drain a node, so it gets the exclude label."""
     def set_label(value: str | None) -> None:
@@ -281,19 +244,19 @@ def maintenance(cluster: Cluster, meter: Meter, node: str) -> None:
     set_label(None)
 
 
-def death_with_med(cluster: Cluster, meter: Meter, node: str) -> None:
+def set_failover(cluster: Cluster, value: str | None) -> None:
     """MetalLB ignores the annotation."""
-    def annotate(value: str | None) -> None:
-        for peer in cluster.admin.list("BGPPeer", NAMESPACE):
-            patch = {"metadata": {"annotations": {"steellb.io/failover": value}}}
-            cluster.admin.patch("BGPPeer", peer["metadata"]["name"], patch, NAMESPACE)
+    for peer in cluster.admin.list("BGPPeer", NAMESPACE):
+        cluster.admin.patch("BGPPeer", peer["metadata"]["name"], {"metadata": {"annotations": {"steellb.io/failover": value}}}, NAMESPACE)
 
-    annotate("med")
+
+def death_with_med(cluster: Cluster, meter: Meter, node: str) -> None:
+    set_failover(cluster, "med")
     cluster.avoid(node)
     with contextlib.ExitStack() as fault, meter.measure("a node is dead for 10 s, with `steellb.io/failover: med`", node):
         fault.enter_context(cluster.network.silenced(node))
         time.sleep(10)
-    annotate(None)
+    set_failover(cluster, None)
 
 
 # --- links ---
@@ -455,7 +418,6 @@ GROUPS = {
                 "death": Event(death),
                 "death-med": Event(death_with_med),
                 "maintenance": Event(maintenance, needs_kube_proxy=True),
-                "rolling-reboot": Event(rolling_reboot, needs_kube_proxy=True),
                 "uplink": Event(functools.partial(client_link, keeps_carrier=False), SPLIT),
                 "port": Event(functools.partial(client_link, keeps_carrier=True), SPLIT)},
     "pods": {"rollout": Event(functools.partial(rollout, replicas=2)),

@@ -2,7 +2,6 @@
 """The network of clients.py: the clients' subnet, its BGP router, and faults of the switch."""
 import contextlib
 import dataclasses
-import ipaddress
 import itertools
 import json
 import re
@@ -12,7 +11,6 @@ import typing
 
 import common  # noqa: F401 (sets the path for lab)
 from lab import lan
-from lab.kubelets import PODS, PODS6
 from lab.peers import Frr, Neighbor
 from lab.speakers import natural_owner
 
@@ -102,13 +100,6 @@ class Network:
 
     def next_hops(self, ip: str) -> int:
         return len(re.findall(r"\bvia ", self.net.run("router", "ip", "-6" if self.is_ipv6 else "-4", "route", "show", ip)))
-
-    def passing_through(self, node: str, ips: list[str]) -> int:
-        """Counts the open connections to these IPs that entered through the node, and whose Pod is on another node."""
-        wanted = set(map(ipaddress.ip_address, ips))
-        pods = [ipaddress.ip_network((PODS6 if self.is_ipv6 else PODS)[other]) for other in self.nodes if other != node]
-        entries = re.findall(r" ESTABLISHED \S+ dst=(\S+) .* src=(\S+) ", self.net.run(node, "cat", "/proc/net/nf_conntrack"))
-        return sum(ipaddress.ip_address(ip) in wanted and any(ipaddress.ip_address(pod) in net for net in pods) for ip, pod in entries)
 
     @contextlib.contextmanager
     def unplugged(self, port: str) -> typing.Iterator[None]:

@@ -12,7 +12,7 @@ import typing
 
 import endurance_events
 from clients_cluster import PROXY_S, is_running, wait
-from clients_events import BOOT_ORDERS, boot
+from clients_events import BOOT_ORDERS, boot, set_failover
 from clients_meter import say
 from differential_client import Client
 from differential_site import Site
@@ -20,6 +20,7 @@ from differential_verdict import Outcome
 
 SETTLE_S = 2  # for the speakers and kube-proxy to react
 DEAD_S = 4  # the other nodes wait at least this long for a silent node
+PROTECTED_S = 3  # a younger connection can end with its entry node
 DEAF_S = 20  # long enough for the deaf node to consider all others dead
 SO_TIMESTAMP = 29
 RENEWED = 5  # one in so many long connections is replaced after an event, so that new Pods and paths get some
@@ -27,7 +28,7 @@ RENEWED = 5  # one in so many long connections is replaced after an event, so th
 
 class Events(endurance_events.Events):
     WEIGHTS: typing.ClassVar = {**endurance_events.Events.WEIGHTS, "migrate": 1, "migrate_with_ip": 1, "vanish": 1, "terminate": 1,
-                                "reboot": 1, "drain_and_reboot": 1, "deafen": 1, "timestamps": 1}
+                                "reboot": 1, "lose_power": 2, "drain_and_reboot": 1, "deafen": 1, "timestamps": 1}
 
     def __init__(self, site: Site, client: Client, seed: int, forwards: bool):
         self.site, self.client, self.forwards, self.outcome = site, client, forwards, Outcome("start")
@@ -184,6 +185,14 @@ class Events(endurance_events.Events):
     def reboot(self, _node: str) -> None:
         with self._rebooting() as node:
             self.cluster.lab.shut_down(node, by_kubelet=self.random.random() < 0.5)
+
+    def lose_power(self, _node: str) -> None:
+        """Without MED failover, the router would keep the node's routes for the hold time."""
+        self.outcome.has_lost_power = True
+        set_failover(self.cluster, "med")
+        with self._rebooting():
+            time.sleep(PROTECTED_S)
+        set_failover(self.cluster, None)
 
     def drain_and_reboot(self, _node: str) -> None:
         """The node loses its power without a shutdown."""

@@ -32,11 +32,13 @@ class Outcome:
     failures: list[Failure] = dataclasses.field(default_factory=list)
     answers: int = 0
     through_dead_node: set[Flow] = dataclasses.field(default_factory=set)  # their entry node was silent for long enough to count as dead
+    has_lost_power: bool = False
 
 
 def entry_node_died(failure: Failure, outcome: Outcome) -> bool:
-    """docs/differences.md: when a node dies, its connections are reset after 4 to 5 s. This excuses no hang."""
-    return failure.harm == Harm.BROKE and failure.flow in outcome.through_dead_node
+    """docs/differences.md: when a node dies, its unprotected connections are reset after 4 to 5 s. This excuses no hang."""
+    is_young = outcome.has_lost_power and failure.kind == REUSING
+    return failure.harm == Harm.BROKE and (is_young or failure.flow in outcome.through_dead_node)
 
 
 # Each allowance must be a case that docs/differences.md lists.

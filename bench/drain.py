@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""How long a drained node needs to hand off its TCP connections, and what long UDP flows cost.
+"""How long a drained node needs to hand off its TCP connections, how long they pause if it dies, and what long UDP flows cost.
 
-    bench/drain.py [--steellb build/src/steellb] [--flows 10000] [--nodes 20] [--only tcp,udp]
+    bench/drain.py [--steellb build/src/steellb] [--flows 10000] [--nodes 20] [--only tcp,death,udp]
 
 tcp   Three nodes. All connections enter through the node that is then drained. A hundred of them are busy meanwhile, and their longest
       exchange is the pause. The node is then cut off, and every connection is used once more.
+death The same node is cut off instead, and every connection sends a request at once. The pause lasts until the last response.
 udp   Each flow sends one datagram a second for a minute. The copies are the packets that the other nodes receive because of that.
       The traffic then moves, and a flow has changed if its Pod or the source that the Pod sees has.
 """
@@ -42,6 +43,21 @@ def tcp(count: int) -> None:
         site.cut("oak")
         resets += sum(forwarding.broken(connections[i:i + 1000]) for i in range(0, len(connections), 1000))
         print(f"{len(connections)} connections were handed off in {took:.2f} s; longest pause {pause:.2f} s; {resets} were reset")
+
+
+def death(count: int) -> None:
+    with common.open_net("nft") as net, Spread(net, ("oak", "elm", "fir"), ["fir"]) as site:
+        site.start(flags=["--log-level=none"])
+        site.until_active()
+        connections = site.open_through("oak", count // 2)
+        time.sleep(3)
+        protected = site.status("oak")["protection"]["protected"]
+        site.cut("oak")
+        began = time.monotonic()
+        site.steer("elm")
+        resets = forwarding.broken(connections)
+        print(f"{protected} of {len(connections)} connections were protected after 3 s; pause {time.monotonic() - began:.2f} s; "
+              f"{resets} were reset")
 
 
 def exchange(site: Spread, flows: list[socket.socket]) -> dict[bytes, Any]:
@@ -86,13 +102,15 @@ def main() -> None:
     parser = common.parser(__doc__)
     parser.add_argument("--flows", type=int, default=10000)
     parser.add_argument("--nodes", type=int, default=20)
-    parser.add_argument("--only", default="tcp,udp")
+    parser.add_argument("--only", default="tcp,death,udp")
     args = parser.parse_args()
     os.environ["STEELLB"] = args.steellb
     files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
     if "tcp" in args.only:
         tcp(min(args.flows, (files - 100) // 2))  # this process has both ends of each
+    if "death" in args.only:
+        death(min(args.flows, (files - 100) // 2))
     if "udp" in args.only:
         udp(args.flows, args.nodes)
 
