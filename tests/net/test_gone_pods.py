@@ -105,6 +105,22 @@ def test_a_pod_that_vanishes_long_after_the_move(site):
     all_are_reset(connections)
 
 
+def test_keepalives_do_not_make_a_vanished_pod_seem_alive(site):
+    """They renew the entries, and here one of them comes every 0.25 s."""
+    connections = site.open_through("oak", 4)
+    for client, server in connections:
+        client.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+        for option, value in (socket.TCP_KEEPCNT, 100), (socket.TCP_KEEPINTVL, 1), (socket.TCP_KEEPIDLE, 1):
+            client.setsockopt(socket.IPPROTO_TCP, option, value)
+        assert broken([(client, server)]) == 0
+        time.sleep(0.25)
+    site.unplug_pod()
+    site.steer("elm")
+    site.place(("elm", site.pods["elm"], READY))
+    until(lambda: entries(site, "oak") == 0, 15, "the release")
+    all_are_reset(connections)
+
+
 def fill_accept_queue(site):
     site.listeners[0].listen(0)
     with InNamespace(site.net._name("oak")), contextlib.suppress(TimeoutError):

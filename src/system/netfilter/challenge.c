@@ -23,18 +23,21 @@ static void send_syn(struct mnl_socket *nl, struct tcp_entry e, uint32_t timeout
     CLEANUP(fd_closep) int fd = relay_nudge_open(e.from.ip.family);
 
     e.expires_s = timeout_s;
-    if (tcp_entry_change(nl, tcp_entry_write_timeout, &e) == 0)
+    if (tcp_entry_change(nl, tcp_entry_write_unheard, &e) == 0)
         relay_challenge_send(fd, &(struct relay_flow){.client = e.from.ip,
                                                       .service = e.to.ip,
                                                       .client_port = e.from.port,
                                                       .service_port = e.to.port});
 }
 
-static uint32_t timeout_of(struct mnl_socket *nl, const struct tcp_entry *e)
+static void look_at(struct mnl_socket *nl, struct challenge *c, uint32_t short_s)
 {
     struct tcp_entry now;
 
-    return tcp_entry_find(nl, e->from, e->to, &now) == 0 ? now.expires_s : 0;
+    if (c->is_answered || tcp_entry_find(nl, c->entry.from, c->entry.to, &now) < 0)
+        return;
+    c->is_answered = now.has_reply_ack && now.is_open;
+    c->is_renewed |= now.expires_s > short_s;
 }
 
 void challenge_all(struct mnl_socket *nl, struct challenge *all, size_t count)
@@ -47,6 +50,6 @@ void challenge_all(struct mnl_socket *nl, struct challenge *all, size_t count)
     for (int look = 0; look < LOOKS && count > 0; look++) {
         (void)poll(NULL, 0, PAUSE_MS);
         for (size_t i = 0; i < count; i++)
-            all[i].is_answered = all[i].is_answered || timeout_of(nl, &all[i].entry) > short_s;
+            look_at(nl, &all[i], short_s);
     }
 }

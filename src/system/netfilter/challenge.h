@@ -4,7 +4,8 @@
  * new connections, but it admits the packets of an open one.
  *
  * The Pod gets a SYN in the client's name. It replies with an ACK (RFC 5961 section 4.2), which the
- * client ignores. Conntrack ignores the SYN, but the ACK renews the entry's timeout.
+ * client ignores. Conntrack ignores the SYN, but notes the ACK in a flag, and renews the entry's
+ * timeout.
  */
 #pragma once
 
@@ -15,8 +16,11 @@ struct mnl_socket;
 struct challenge {
     struct tcp_entry entry;
     bool is_answered;
+    /* A liberal entry misses the flag if it has lost track of the windows. But a packet of the
+     * client also renews the timeout. */
+    bool is_renewed;
 };
 
 bool challenge_suits(const struct tcp_entry *e);
-/* Sets `is_answered`, and blocks for about 0.3 s. A packet of the client can also set it. */
+/* Sets both results, and blocks for about 0.3 s. */
 void challenge_all(struct mnl_socket *nl, struct challenge *all, size_t count);

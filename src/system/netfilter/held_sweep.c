@@ -178,8 +178,11 @@ static int spare_live_pods(const struct sweep *sweep, struct held_request *q)
     s.orphans = arena_calloc(a, SAMPLES * q->orphan_count, sizeof(*s.orphans));
     r = conntrack_each(sample, &s);
     challenge_all(sweep->deleter, s.all, s.count);
-    for (size_t i = 0; i < s.count; i++)
-        is_alive[s.orphans[i]] |= s.all[i].is_answered;
+    /* A live Pod renews all samples. Its clients can renew some, even if it is gone. */
+    for (size_t i = 0; i < s.count; i++) {
+        if (s.all[i].is_answered || (s.all[i].is_renewed && --s.counts[s.orphans[i]] == 0))
+            is_alive[s.orphans[i]] = true;
+    }
     for (size_t i = 0; i < q->orphan_count; i++) {
         if (!is_alive[i])
             q->orphans[kept++] = q->orphans[i];

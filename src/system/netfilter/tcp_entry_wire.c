@@ -75,6 +75,8 @@ bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload)
     e.is_closed = e.state == TCP_CONNTRACK_TIME_WAIT || e.state == TCP_CONNTRACK_CLOSE;
     e.is_liberal = (find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL) &
                     find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_REPLY) & IP_CT_TCP_FLAG_BE_LIBERAL) != 0;
+    e.has_reply_ack =
+        (find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_REPLY) & IP_CT_TCP_FLAG_MAXACK_SET) != 0;
     e.tag = (uint8_t)(((find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL) & TAG_BIT) != 0 ? 1 : 0) |
                       ((find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_REPLY) & TAG_BIT) != 0 ? 2 : 0));
     *ret = e;
@@ -188,6 +190,13 @@ void tcp_entry_write_timeout(struct netlink_writer *w, const struct tcp_entry *e
 {
     begin(w, IPCTNL_MSG_CT_NEW, 0, e);
     put_number(w, CTA_TIMEOUT, e->expires_s);
+}
+
+void tcp_entry_write_unheard(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    tcp_entry_write_timeout(w, e);
+    put_tcp(w, NULL, (struct nf_ct_tcp_flags){0, 0},
+            (struct nf_ct_tcp_flags){0, IP_CT_TCP_FLAG_MAXACK_SET});
 }
 
 /* The kernel translates packets only if it has derived the reply tuple from NAT attributes. */

@@ -21,21 +21,24 @@ struct tcp_entry {
     uint8_t state;     /* enum tcp_conntrack */
     uint8_t tag;       /* 0: none */
     bool has_zone;
-    bool is_offloaded; /* as in struct flow */
-    bool is_open;      /* tcp_state_is_open and assured, or offloaded */
-    bool is_closed;    /* in TIME_WAIT, or reset */
-    bool is_liberal;   /* its TCP windows are not checked */
+    bool has_reply_ack; /* the other side has sent a valid ACK since tcp_entry_write_unheard */
+    bool is_offloaded;  /* as in struct flow */
+    bool is_open;       /* tcp_state_is_open and assured, or offloaded */
+    bool is_closed;     /* in TIME_WAIT, or reset */
+    bool is_liberal;    /* its TCP windows are not checked */
 };
 
 /* `payload` follows the netlink header. Returns false if it is malformed or not TCP. */
 bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload);
 
-/* Each writes one request. The first five identify the entry by `from` and `to`. */
+/* Each writes one request. The first six identify the entry by `from` and `to`. */
 void tcp_entry_write_get(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_delete(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_tag(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_timeout(struct netlink_writer *w, const struct tcp_entry *e);
+void tcp_entry_write_unheard(struct netlink_writer *w,
+                             const struct tcp_entry *e); /* and the timeout */
 /* The new entry is liberal, because it has not seen the handshake. */
 void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e);
 /* A bypass passes the packets from `from` to `to` with the source NAT of the entry, but does not
