@@ -129,11 +129,16 @@ def test_no_client_gets_another_clients_data(net, reuses):
         site.add_proxy("oak", f"meta l4proto tcp masquerade to :40000-{40000 + PORTS - 1} random")
         for name in NODES:
             net.run(name, "sysctl", "-qw", *(f"net.netfilter.nf_conntrack_tcp_timeout_{state}=1" for state in ("close", "syn_sent")))
+        # After a reboot, conntrack can pick a connection up with the source port of another one. That leaks data without any speaker.
+        for name in "oak", "elm":
+            net.run(name, "sysctl", "-qw", "net.netfilter.nf_conntrack_tcp_loose=0")
         site.start()
         site.until_active()
         site.steer("oak")
-        rules = "\n".join(f"tcp dport & 255 == {i} @ih,0,8 != {i} counter" for i in range(256))
-        net.run("client", "nft", "-f", "-", stdin=f"""table ip leaks {{ chain check {{\n{rules}\n}}
+        rules = "\n".join(f"tcp dport & 255 == {i} @ih,0,8 != {i} goto leak" for i in range(256))
+        senders = "\n".join(f"ether saddr {net.mac(name, 'eth0')} counter comment {name}" for name in NODES)
+        net.run("client", "nft", "-f", "-", stdin=f"""table ip leaks {{ chain leak {{ counter\n{senders}\n}}
+            chain check {{\n{rules}\n}}
             chain c {{ type filter hook prerouting priority raw; ip saddr {VIPS[0]} tcp flags & psh != 0 goto check; }}\n}}\n""")
         named = Counter(net, ["client"], f"ip saddr {VIPS[0]} tcp flags & psh != 0 tcp dport & 255 == 7 @ih,0,8 == 7")
         traffic, adopted = Traffic(site), 0
