@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "relay/handoff_remnants.h"
 
-#include "base/hash.h"
 #include "base/mem.h"
 #include "base/timer.h"
 #include "netfilter/rules_process.h"
+#include "relay/handoff_post.h"
 
 #include <stdlib.h>
 
@@ -52,7 +52,7 @@ static void send_note(struct handoff_remnants *r, const char **peers, size_t pee
     const struct relay_options *o = r->checks->options;
     CLEANUP(wr_done) struct wr w = wr_growing();
 
-    handoff_note_write_head(&w, HANDOFF_REMAINS, hash_text(HASH_START, o->node));
+    handoff_note_write_head(&w, HANDOFF_REMAINS, handoff_id_of(o->node));
     while (r->told < r->own.count && w.len + HANDOFF_FLOW_MAX <= HANDOFF_NOTE_MAX)
         handoff_flow_write(&w, &r->own.flows[r->told++]);
     for (size_t i = 0; i < WITNESSES; i++)

@@ -22,8 +22,8 @@
 
 #define HOLD_WAIT_NS (20 * NS_PER_MS)
 #define TELL_NS (250 * NS_PER_MS)      /* between the hellos during an adoption */
-#define TELL_MAX_NS (30 * NS_PER_SEC)  /* a stuck rules process must not hold resets for good */
-#define LIST_NS (600 * NS_PER_SEC)     /* a listing also finds the rare cases that no SYN shows */
+#define TELL_MAX_NS (30 * NS_PER_SEC)  /* a stuck adoption delays resets only this long */
+#define LIST_NS (600 * NS_PER_SEC)     /* finds connections whose SYN was not noted */
 #define LIST_FULL_NS (30 * NS_PER_SEC) /* while there is no room for all connections */
 #define LIST_PAUSE_NS (2 * NS_PER_SEC)
 #define REST_NS (5 * NS_PER_SEC)
@@ -238,8 +238,8 @@ static int64_t renew_ns(void)
     return (1 + (seconds < 300 ? seconds : 300)) * NS_PER_SEC / 4;
 }
 
-/* The peers hold the packets that no node knows while these hellos come. The new epoch makes an
- * entry node that is alive after all send its shadows again. */
+/* While these hellos arrive, the peers drop unknown packets instead of causing resets. The epoch
+ * changes at the end, so that an entry node that only seemed dead sends its shadows again. */
 static void note_adoption(struct shadows *s, struct mono now)
 {
     const bool adopts = s->pod_work.count > 0 && s->pod_work.step == SHADOW_ADOPT;
@@ -333,7 +333,7 @@ static void on_keeper(void *arg, uint64_t peer)
 
     shadow_entry_on_peer(&s->entry, peer);
     if (is_keeper(s, peer))
-        s->list_at = mono_now(); /* it should get all connections, even one that no SYN has shown */
+        s->list_at = mono_now(); /* the peer also needs those whose SYN was not noted */
 }
 
 void shadows_on_round(struct shadows *s)

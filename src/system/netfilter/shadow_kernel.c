@@ -67,7 +67,8 @@ static bool is_bypass(const struct tcp_entry *e, const struct handoff_flow *f)
     return tcp_entry_leads(e, f->source, f->client);
 }
 
-/* Only an adoption leaves a bypass. A hand-off must release its entries by itself. */
+/* A bypass proves that this node has adopted the connection. A hand-off creates none, so the entry
+ * node never deletes an entry here that the hand-off may still need. */
 static enum handoff_result put_tag(struct mnl_socket *nl, const struct handoff_flow *f, uint8_t tag)
 {
     struct tcp_entry e;
