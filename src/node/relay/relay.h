@@ -37,6 +37,8 @@ struct relay_options {
     /* The endpoints of all Services, each with its node. */
     void (*each_endpoint)(void *arg, void (*fn)(void *fn_arg, struct ip ip, const char *node),
                           void *fn_arg);
+    /* This node has adopted connections to the IP that had entered through `node`. May be NULL. */
+    void (*adopted)(void *arg, const char *node, struct ip ip, size_t count);
     bool (*stands_aside)(void *arg); /* other nodes announce IPs, and ours cannot */
     void (*changed)(void *arg);      /* relay_obstacle or relay_is_advertised */
     void *arg;

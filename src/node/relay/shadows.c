@@ -27,6 +27,7 @@
 #define LIST_FULL_NS (30 * NS_PER_SEC) /* while there is no room for all connections */
 #define LIST_PAUSE_NS (2 * NS_PER_SEC)
 #define REST_NS (5 * NS_PER_SEC)
+#define WARN_NS (10 * NS_PER_SEC)
 
 enum {
     LIST_SHARE = 20,      /* listings take at most this fraction of the time */
@@ -63,6 +64,7 @@ struct shadows {
     struct shadow_work pod_work;
     struct mono adoption_began, told;
     uint64_t adoptions, failures; /* before this adoption */
+    struct log_limit warnings;
 };
 
 /* A speaker that has left the gossip takes all others for dead. */
@@ -159,11 +161,46 @@ static void on_entry_work(void *arg, int result, struct rd rest)
     timer_soon(&s->work);
 }
 
+static void warn_of_failure(struct shadows *s, const struct handoff_flow *f, int error)
+{
+    if (log_limit_pass(&s->warnings, mono_now().ns, WARN_NS))
+        log_warn("the kernel has rejected the adoption of a connection", F_S("op", "forwarding"),
+                 F_S("ip", ip_format(f->service.ip).s), F_S("pod", ip_format(f->pod.ip).s),
+                 F_S("error", strerror(error)), F_U("suppressed", s->warnings.suppressed));
+}
+
+/* Connections to the same IP and through the same node are reported together if they are adjacent.
+ */
+static void report_adoptions(struct shadows *s, int result)
+{
+    const struct relay_options *o = s->checks.options;
+    const struct shadow_work *w = &s->pod_work;
+    size_t count = 0;
+
+    for (size_t i = 0; i < w->count; i++) {
+        const struct handoff_flow *f = &w->flows[i];
+        const struct known_node *from;
+
+        if (f->result == HANDOFF_KERNEL)
+            warn_of_failure(s, f, result < 0 ? -result : (int)f->attempt);
+        count += f->result == HANDOFF_OK;
+        if (count == 0 || (i + 1 < w->count && w->peers[i + 1] == w->peers[i] &&
+                           ip_eq(f[1].service.ip, f->service.ip)))
+            continue;
+        from = handoff_node_with(o->membership, w->peers[i]);
+        if (from != NULL && o->adopted != NULL)
+            o->adopted(o->arg, from->name, f->service.ip, count);
+        count = 0;
+    }
+}
+
 static void on_pod_work(void *arg, int result, struct rd rest)
 {
     struct shadows *s = arg;
 
     read_results(&s->pod_work, result, rest);
+    if (s->pod_work.step == SHADOW_ADOPT)
+        report_adoptions(s, result);
     shadow_pod_on_kernel(&s->pod, mono_now(), &s->pod_work);
     shadow_work_done(&s->pod_work);
     timer_soon(&s->work);
@@ -372,7 +409,8 @@ struct shadows_report shadows_report(const struct shadows *s)
 {
     struct shadows_report r = {.obstacle = s->obstacle,
                                .kept = s->pod.kept.results[HANDOFF_OK],
-                               .adopted = s->pod.adoptions};
+                               .adopted = s->pod.adoptions,
+                               .failed = s->pod.failures};
 
     memcpy(r.connections, s->entry.table.results, sizeof(r.connections));
     r.connections[HANDOFF_FULL] += s->refused;

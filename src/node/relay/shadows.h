@@ -28,7 +28,7 @@ struct shadows_report {
     enum handoff_result obstacle;        /* HANDOFF_OK, or why no connection is protected */
     size_t connections[HANDOFF_RESULTS]; /* of this entry node. HANDOFF_OK: they are protected */
     size_t kept;                         /* for other nodes */
-    uint64_t adopted;
+    uint64_t adopted, failed, given_back;
 };
 
 /* `checks` has its first three members. The objects are borrowed. Returns NULL if the feature is

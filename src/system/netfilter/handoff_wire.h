@@ -59,7 +59,9 @@ enum handoff_step {
     /* On the Pod's node. HANDOFF_OK means that the entry is open and has the tag. */
     SHADOW_TAG, /* HANDOFF_UNCONFIRMED: it has got the tag now. HANDOFF_KNOWN: it was adopted */
     SHADOW_VERIFY,
-    SHADOW_ADOPT, /* like HANDOFF_TAKE, but the entry node may keep its entry */
+    /* Like HANDOFF_TAKE, but the entry node may keep its entry. With HANDOFF_KERNEL, it sets
+     * `attempt` to the errno. */
+    SHADOW_ADOPT,
     SHADOW_THAW,
     SHADOW_RENEW, /* keeps an adopted entry from expiring. HANDOFF_OK: it is open */
 };

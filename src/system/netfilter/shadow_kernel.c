@@ -119,12 +119,13 @@ static int freeze(struct mnl_socket *nl, const char *owner, const struct handoff
 
 /* The entry node may only seem dead. The bypass then delivers what it still sends. All changes are
  * one system call, which halves the time. */
-static enum handoff_result adopt(struct mnl_socket *nl, const struct handoff_flow *f, uint8_t tag,
+static enum handoff_result adopt(struct mnl_socket *nl, struct handoff_flow *f, uint8_t tag,
                                  uint32_t established_s)
 {
     CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
     struct tcp_entry own, other, taken, bypass;
     const bool has_other = tcp_entry_find(nl, f->client, f->service, &other) == 0;
+    int r;
 
     /* An open entry belongs to a newer connection of the client. */
     if ((has_other && other.is_open) || verify(nl, f, tag, &own) != HANDOFF_OK)
@@ -138,8 +139,10 @@ static enum handoff_result adopt(struct mnl_socket *nl, const struct handoff_flo
     tcp_entry_write_delete(&w, &own);
     tcp_entry_write_create(&w, &taken);
     tcp_entry_write_bypass(&w, &bypass);
-    if (netlink_exchange(nl, &w, NULL, NULL) == 0 || tcp_entry_find_taken(nl, f, &taken))
+    r = netlink_exchange(nl, &w, NULL, NULL);
+    if (r == 0 || tcp_entry_find_taken(nl, f, &taken))
         return HANDOFF_OK;
+    f->attempt = (uint32_t)-r;
     /* Nothing else can be tried if these fail. */
     (void)tcp_entry_change(nl, tcp_entry_write_delete, &own);
     (void)tcp_entry_change(nl, tcp_entry_write_create, &own);
