@@ -2,10 +2,11 @@
 """An invalid file in a repository stops `check` and `plan` only if it concerns load balancing."""
 import json
 import os
+import shutil
 
 import pytest
 
-from manifests import l2, pool, service
+from manifests import l2, peer, pool, service
 
 CIPHERTEXT = "ENC[AES256_GCM,data:c2VjcmV0,iv:aXY=,tag:dGFn,type:str]"
 SKIPPED = "it was skipped, because it does not seem to concern load balancing"
@@ -76,7 +77,8 @@ def test_other_unrelated_files(steellb, repository, text):
     document("Node", rest=" labels: {}\n"),
     document("EndpointSlice", rest="  labels: {kubernetes.io/service-name: web\n"),
     json.dumps(pool("other", "198.51.100.0/29")) + "\n---\n# {{ a }}\n" + document("Pod", "**NAME**"),
-], ids=range(10))
+    document("ConfigMap", "config", "data:\n  config: |\n    address-pools: []\n a: b\n"),
+], ids=range(11))
 def test_a_related_file_is_an_error(steellb, repository, text):
     result = steellb("check", "-f", repository({"other.yaml": text}))
     assert result.status == 2 and "other.yaml:" in result.err
@@ -115,6 +117,76 @@ def test_a_patch_matters_if_its_target_does(steellb, repository, patch):
                 "top/patch.yaml": "- op: [add"}
     assert_skipped(steellb, repository(files("Deployment")), "top/")
     assert steellb("check", "-f", repository(files("IPAddressPool"))).status == 2
+
+
+VALUES = "kind: DaemonSet\nreplicas: 1\nservice:\n  type: LoadBalancer\n  loadBalancerIP: 192.0.2.5\n"
+OURS = "speaker: {}\nconfig:\n  ipAddressPools:\n    dmz: {spec: {addresses: [198.51.100.0/29]}}\n"
+PLACES = {
+    "file": lambda text: text,
+    "Application": lambda text: {"apiVersion": KINDS["Application"], "kind": "Application", "metadata": {"name": "a"},
+                                 "spec": {"source": {"helm": {"values": text}}}},
+    "HelmChart": lambda text: {"apiVersion": "helm.cattle.io/v1", "kind": "HelmChart", "metadata": {"name": "a"},
+                               "spec": {"valuesContent": text}},
+    "valuesFrom": lambda text: document("HelmRelease", rest="spec: {valuesFrom: [{kind: ConfigMap, name: b, valuesKey: prod}]}\n---\n")
+    + document("ConfigMap", "b", f"data: {{prod: {json.dumps(text)}}}"),
+}
+
+
+@pytest.fixture
+def edit(steellb, repository, tmp_path_factory):
+    """Returns the results of `plan --against` and `check` for a change of one file."""
+    def run(old, new):
+        before = shutil.copytree(repository({"app/prod.yaml": old}), tmp_path_factory.mktemp("before") / "root")
+        after = repository({"app/prod.yaml": new})
+        return steellb("plan", "--against", before, "-f", after), steellb("check", "-f", after)
+    return run
+
+
+@pytest.mark.parametrize("place", PLACES)
+def test_the_last_of_repeated_keys_in_values_counts(edit, place):
+    def status(old, new):
+        return edit(PLACES[place](old), PLACES[place](new))[0].status
+    assert status(VALUES, VALUES + "replicas: 2\n") == 0
+    assert status(VALUES, VALUES.replace("2.5", "2.99") + "replicas: 2\n") == 3
+    assert status(VALUES, VALUES + "  loadBalancerIP: 192.0.2.99\n") == 3
+    assert status(OURS, OURS.replace("198.51.100", "192.0.2") + "speaker: {}\n") == 1
+
+
+@pytest.mark.parametrize("place", PLACES)
+@pytest.mark.parametrize("values", [VALUES, OURS, VALUES + "url: '{{ .Values.host }}'\n"], ids=["request", "pool", "quoted"])
+def test_invalid_values_are_an_error(edit, place, values):
+    for result in edit(PLACES[place](values), PLACES[place](values + "image: [a\n")):
+        assert result.status == 2 and "prod.yaml:" in result.err and "template" not in result.err
+
+
+@pytest.mark.parametrize("place", PLACES)
+@pytest.mark.parametrize("values", ["replicas: 1\n", "Type: AWS::ElasticLoadBalancingV2::LoadBalancer\n"], ids=["plain", "word"])
+def test_invalid_values_without_a_load_balancer_stop_nothing(edit, place, values):
+    assert [result.status for result in edit(PLACES[place](values), PLACES[place](values + "image: [a\n"))] == [0, 0]
+
+
+@pytest.mark.parametrize("place", ["file", "Application"])
+@pytest.mark.parametrize("line", ["{{- toYaml .Values.more }}\n", "hosts: [${HOST}]\n"], ids=["action", "variable"])
+def test_values_that_are_a_template_must_not_change_unnoticed(edit, place, line):
+    old, new = PLACES[place](VALUES + line), PLACES[place](VALUES.replace("2.5", "2.99") + line)
+    assert [result.status for result in edit(old, old)] == [0, 0]
+    assert [result.status for result in edit(old, new)] == [4, 0]
+
+
+@pytest.mark.parametrize("line, status", [
+    ('host: "{{ .Release.Name }}"\n     port: 1', 2), ("text: |\n      {{ range .Alerts }}\n   port: 1", 2),
+    ('host: "{{ include "name" . }}"', 0), ("{{- if .Values.a }}\n     port: 1", 0), ('host: "{{ a }}"\n{% endif %}', 0)], ids=range(5))
+def test_braces_in_a_string_do_not_hide_a_mistake(steellb, repository, line, status):
+    release = document("HelmRelease", rest=f"spec:\n  values:\n    loadBalancerIP: 192.0.2.5\n    {line}\n")
+    assert steellb("check", "-f", repository({"release.yaml": release})).status == status
+
+
+@pytest.mark.parametrize("name, namespace, status", [
+    ("tor-key", "", 2), ("tor-key", "  namespace: metallb-system\n", 2), ("tor-key", "  namespace: shop\n", 0), ("tor-key-2", "", 0)])
+def test_a_secret_matters_if_a_peer_names_it(steellb, repository, name, namespace, status):
+    files = {"lb/peer.yaml": peer("tor", "198.18.0.1", passwordSecret={"name": "tor-key"}),
+             "lb/secret.yaml": document("Secret", name, namespace + "stringData: {password: a\n")}
+    assert steellb("check", "-f", repository(files)).status == status
 
 
 def test_a_link_without_a_file(steellb, repository):

@@ -91,6 +91,7 @@ static void search_embedded(struct search *s, const char *text)
     CLEANUP(yaml_doc_done) struct yaml_doc doc = {0};
     CLEANUP(err_done) struct err err = {0};
 
+    yaml_reader_defer_doubled_keys(r);
     s->embedded++;
     if (yaml_reader_next(r, &doc, &err) > 0 && json_is_object(doc.value))
         search_value(s, "", doc.value);

@@ -712,11 +712,14 @@ static int given_twice(const struct yaml_reader *r, const char *key, unsigned li
     text_printf(&message, "%s:%u: key ", r->name, line);
     text_quote(&message, key);
     text_add(&message, " is given twice in this mapping");
-    if (!r->defers_doubled || r->depth == 1)
+    if (!r->defers_doubled)
         return err_set(err, -EBADMSG, "%s", text_str(&message));
-    if (r->doc->doubled == NULL) {
-        r->doc->doubled = text_take(&message);
+    if (r->doc->doubled == NULL)
         r->doc->doubled_keys = json_object();
+    if (r->doc->doubled == NULL || (r->depth == 1 && !r->doc->is_doubled_at_top)) {
+        free(r->doc->doubled);
+        r->doc->doubled = text_take(&message);
+        r->doc->is_doubled_at_top = r->depth == 1;
     }
     (void)json_object_set_new(r->doc->doubled_keys, key, json_null()); /* the key is UTF-8 */
     return 0;

@@ -23,6 +23,7 @@ struct yaml_doc {
     size_t item_count, item_cap;
     char *doubled;        /* owned; see yaml_reader_defer_doubled_keys; or NULL */
     json_t *doubled_keys; /* owned; an object with all such keys; or NULL */
+    bool is_doubled_at_top;
 };
 
 void yaml_doc_done(struct yaml_doc *d); /* the struct can be used again */
@@ -34,8 +35,8 @@ struct yaml_reader *yaml_reader_new(const char *name, const char *bytes, size_t 
 struct yaml_reader *yaml_reader_free(struct yaml_reader *r); /* accepts NULL, returns NULL */
 DEFINE_CLEANUP(struct yaml_reader, yaml_reader_free);
 
-/* From now on, a key that is given twice below the top level does not end the reading. Its last
- * value counts, and the document has the first such error in `doubled`. */
+/* From now on, a key that is given twice does not end the reading. Its last value counts, as in
+ * Helm. `doubled` has the first such error at the top level, or else the first below it. */
 void yaml_reader_defer_doubled_keys(struct yaml_reader *r);
 
 /*

@@ -100,7 +100,7 @@ const char *manifest_secret_elsewhere(const struct manifest *m, const char *name
 /* Likewise, the namespace of an IPAddressPool, if none is in MetalLB's namespace; else NULL. */
 const char *manifest_pools_elsewhere(const struct manifest *m);
 
-/* Likewise, the error of a skipped file that has turned out to concern a Service; else NULL. */
+/* Likewise, the error of a skipped input that has turned out to matter; else NULL. */
 const char *manifest_unreadable(const struct manifest *m);
 
 /* --- cache --- */

@@ -268,6 +268,7 @@ int input_bytes_rewind(struct input_bytes *s, struct err *err)
     r = input_bytes_open(&fresh, s->path, INPUT_BYTES_ANY, err);
     if (r < 0)
         return r;
+    fresh.may_be_values = s->may_be_values;
     input_bytes_done(s);
     *s = fresh;
     return 0;
@@ -362,6 +363,19 @@ static bool has_objects_to_read(const struct yaml_doc *doc)
            str_eq(kind, "Endpoints");
 }
 
+/* Some charts have a value named `kind`. */
+static bool looks_like_values(const json_t *doc)
+{
+    return json_is_object(doc) && json_object_get(doc, "metadata") == NULL &&
+           (text_at(doc, "apiVersion") == NULL || text_at(doc, "kind") == NULL);
+}
+
+static bool rejects_doubled_key(const struct input_bytes *s, const struct yaml_doc *doc)
+{
+    return !(s->may_be_values && looks_like_values(doc->value)) &&
+           (doc->is_doubled_at_top || has_objects_to_read(doc));
+}
+
 int documents_read_yaml(struct input_bytes *s, document_fn fn, void *arg, struct err *err)
 {
     CLEANUP(yaml_reader_freep)
@@ -377,7 +391,7 @@ int documents_read_yaml(struct input_bytes *s, document_fn fn, void *arg, struct
             return r;
         if (json_is_null(doc.value))
             continue;
-        if (doc.doubled != NULL && has_objects_to_read(&doc))
+        if (doc.doubled != NULL && rejects_doubled_key(s, &doc))
             return err_set(err, -EBADMSG, "%s", doc.doubled);
         r = deliver(&sink, doc.value, &doc, err);
         if (r < 0)

@@ -27,6 +27,8 @@ struct input_bytes {
     char *pages; /* owned; any other input */
     size_t page_len, released;
     bool can_rewind; /* a regular file with a name */
+    /* Set by the caller. In a document that is no object, the last of equal keys then counts. */
+    bool may_be_values;
 };
 
 enum input_bytes_kind {

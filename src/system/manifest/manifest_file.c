@@ -576,8 +576,10 @@ static int load_text(struct manifest *m, struct input_bytes *s, struct err *err)
 
 static int load_source(struct manifest *m, struct input_bytes *s, struct err *err)
 {
-    int r = load_text(m, s, err);
+    int r;
 
+    s->may_be_values = m->hooks != NULL && m->hooks->may_be_values(m->repository, s->name);
+    r = load_text(m, s, err);
     if (r == -EBADMSG || r == -EINVAL)
         hint_at_cause(s, err);
     return r;

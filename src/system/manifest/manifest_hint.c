@@ -2,6 +2,7 @@
 #include "manifest/manifest_hint.h"
 
 #include "base/text.h"
+#include "manifest/template_text.h"
 #include "model/yaml_json.h"
 
 #include <errno.h>
@@ -144,12 +145,19 @@ static bool hint_at_line(struct place p, unsigned wrong, struct err *err)
     return false;
 }
 
+static bool is_template(const struct input_bytes *s)
+{
+    CLEANUP(xfreep) char *text = text_without_comments(s->bytes, s->len);
+
+    return strstr(text, "{{") != NULL && text_is_template(text);
+}
+
 void hint_at_cause(const struct input_bytes *s, struct err *err)
 {
     struct place blank = find_wrong_blank(s);
     unsigned wrong = line_of(s, err);
 
-    if (err->code == -EBADMSG && s->len > 0 && memmem(s->bytes, s->len, "{{", 2) != NULL) {
+    if (err->code == -EBADMSG && is_template(s)) {
         add(err, "this is a template: render it first, for example with `helm template`");
         return;
     }

@@ -47,6 +47,8 @@ struct manifest_hooks {
     void (*commit)(struct repository *r, struct load *l);
     /* Is the current file from a folder? False for one that the user named. */
     bool (*is_in_folder)(const struct repository *r);
+    /* False for a file that Helm does not read: a patch or a kustomization.yaml. */
+    bool (*may_be_values)(const struct repository *r, const char *path);
     /* Replaces the document by the result of `kubectl apply`. */
     void (*merge_live)(struct load *l, json_t **doc);
 };

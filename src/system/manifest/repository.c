@@ -9,6 +9,7 @@
 #include "manifest/patch_scope.h"
 #include "manifest/placeholder.h"
 #include "manifest/repository_int.h"
+#include "manifest/template_text.h"
 #include "manifest/unrelated.h"
 #include "model/decode.h"
 
@@ -232,7 +233,7 @@ static int load_resource(const struct walk *w, const char *folder, int at, const
     return repository_load_file(w->m, path, w->err);
 }
 
-/* For the current input, which is invalid. `text` is from unrelated_text. */
+/* For the current input, which is invalid. `text` is from text_without_comments. */
 static bool input_concerns_us(const struct repository *r, const char *path, const char *text)
 {
     if (r->is_patch) {
@@ -263,7 +264,7 @@ static int load_patch(const struct walk *w, const char *folder, const struct kus
 
     if (path == NULL) {
         CLEANUP(xfreep) char *name = join(folder, "kustomization.yaml");
-        CLEANUP(xfreep) char *text = unrelated_text(patch->text, strlen(patch->text));
+        CLEANUP(xfreep) char *text = text_without_comments(patch->text, strlen(patch->text));
         int result = manifest_load_bytes(w->m, name, patch->text, strlen(patch->text), w->err);
 
         if (result >= 0 || input_concerns_us(r, name, text))
@@ -637,6 +638,11 @@ static bool repository_is_in_folder(const struct repository *r)
     return r->is_in_folder;
 }
 
+static bool may_be_values(const struct repository *r, const char *path)
+{
+    return !r->is_patch && !kustomize_is_file_name(manifest_file_name(path));
+}
+
 /* --- files --- */
 
 static void add_skipped(struct repository *r, enum skip_reason as, const char *path)
@@ -687,14 +693,21 @@ static int skip_unreadable(struct repository *r, const char *path, int error, st
     CLEANUP(input_bytes_done) struct input_bytes s = {0};
     CLEANUP(err_done) struct err again = {0};
     CLEANUP(xfreep) char *text = NULL;
-    bool has_objects, is_template;
+    bool has_objects, has_values, is_template;
 
     if (input_bytes_open(&s, path, INPUT_BYTES_FILE_ONLY, &again) < 0)
         return r->is_patch ? error : skip_unopened(r, path, error, err);
-    text = unrelated_text(s.bytes, s.len);
+    text = text_without_comments(s.bytes, s.len);
     has_objects = error != -EBADMSG || r->is_patch ||
                   (strstr(text, "apiVersion") != NULL && strstr(text, "kind") != NULL);
-    is_template = error == -EBADMSG && strstr(text, "{{") != NULL;
+    has_values = !has_objects && may_be_values(r, path) && values_concern_us(text);
+    /* Flux substitutes variables only in objects that are valid YAML. */
+    is_template =
+        error == -EBADMSG && (has_values || strstr(text, "{{") != NULL) && text_is_template(text);
+    if (has_values && !is_template)
+        return error;
+    if (has_values)
+        repository_note_template(r, repository_below_root(r, path), s.bytes, s.len);
     if (has_objects && (is_template ? text_hides_mistake(text) : input_concerns_us(r, path, text)))
         return error;
     r->file_count++;
@@ -734,6 +747,7 @@ const struct manifest_hooks repository_hooks = {
     .merge_live = apply_to_live,
     .commit = repository_commit,
     .is_in_folder = repository_is_in_folder,
+    .may_be_values = may_be_values,
 };
 
 /* --- warnings --- */
@@ -928,6 +942,7 @@ void repository_settle(struct manifest *m)
     if (m->read_live == NULL)
         repository_note_patches(m->repository);
     repository_add_chart_objects(m);
+    repository_check_inline_values(m->repository);
     repository_digest_templates(m->repository);
     if (m->repository->finds_namespace)
         find_namespace(m);

@@ -88,6 +88,7 @@ static void search_text(json_t *to, const char *text, unsigned embedded)
     CLEANUP(yaml_doc_done) struct yaml_doc doc = {0};
     CLEANUP(err_done) struct err err = {0};
 
+    yaml_reader_defer_doubled_keys(r);
     if (yaml_reader_next(r, &doc, &err) > 0 && json_is_object(doc.value))
         search(to, doc.value, embedded + 1);
 }

@@ -110,7 +110,7 @@ void repository_mirror_endpoints(struct manifest *m);
 
 /* --- repository_invalid.c --- */
 
-/* `text` is from unrelated_text, and `err` says why the file cannot be read. */
+/* `text` is from text_without_comments, and `err` says why the file cannot be read. */
 void repository_skip_file(struct repository *r, const char *text, const struct err *err);
 /* False for a valid object, and for one whose faults must be reported in any case. */
 bool repository_skip_object(struct repository *r, const json_t *doc, struct origin origin);
@@ -132,6 +132,11 @@ void repository_note_patches(struct repository *r);
 void repository_keep_deployer(struct repository *r, json_t *doc, const char *file);
 /* Before repository_build, while each document is in its own folder. */
 void repository_note_overrides(struct repository *r);
+
+/* --- repository_values.c --- */
+
+/* Sets `unreadable` for invalid Helm values in a string. Before repository_digest_templates. */
+void repository_check_inline_values(struct repository *r);
 
 /* --- repository_chart.c --- */
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Invalid files and objects in a folder. They are errors only if they concern load balancing, and
- * are otherwise skipped with a warning. For Namespaces and endpoints, that is known only after all
- * Services and pools were read.
+ * are otherwise skipped with a warning. For Namespaces, endpoints and Secrets, that is known only
+ * after all Services and the configuration were read.
  */
 #include "base/text.h"
 #include "manifest/placeholder.h"
@@ -74,7 +74,8 @@ void repository_report_invalid(struct manifest *m)
     for (size_t i = 0; i < r->invalid_count; i++) {
         struct invalid_input *input = &r->invalid[i];
         const struct fault *f = input->faults.count > 0 ? input->faults.items : NULL;
-        const bool matters = text_concerns_service(input->text, m->store);
+        const bool matters = text_concerns_service(input->text, m->store) ||
+                             text_has_password(input->text, m->store, m->namespace);
 
         if (matters && f != NULL)
             fault_move_all(&m->faults, &input->faults);

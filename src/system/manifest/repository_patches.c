@@ -49,7 +49,7 @@ static void add_bytes(struct patches *p, struct input_bytes *s)
     CLEANUP(err_done) struct err err = {0};
 
     if (documents_read_yaml(s, on_document, p, &err) < 0) {
-        CLEANUP(xfreep) char *text = unrelated_text(s->bytes, s->len);
+        CLEANUP(xfreep) char *text = text_without_comments(s->bytes, s->len);
         CLEANUP(json_decrefp) json_t *body = json_string_nocheck(text);
 
         add_body(p, body);

@@ -6,6 +6,7 @@
 #include "manifest/kustomize.h"
 #include "manifest/manifest_documents.h"
 #include "manifest/manifest_int.h"
+#include "manifest/template_text.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -15,26 +16,6 @@
 #include <strings.h>
 
 /* --- words --- */
-
-char *unrelated_text(const char *bytes, size_t len)
-{
-    char *text = xmalloc(len + 1);
-    bool is_quoted = false, is_comment = false;
-    size_t n = 0;
-
-    for (size_t i = 0; i < len; i++) {
-        if (bytes[i] == '\n' || bytes[i] == '\r')
-            is_quoted = is_comment = false;
-        else if (bytes[i] == '"')
-            is_quoted = !is_quoted;
-        else if (bytes[i] == '#' && !is_quoted)
-            is_comment |= n == 0 || isspace((unsigned char)text[n - 1]);
-        if (!is_comment && bytes[i] != '\0')
-            text[n++] = bytes[i];
-    }
-    text[n] = '\0';
-    return text;
-}
 
 static bool is_in_name(char c)
 {
@@ -55,7 +36,7 @@ static bool has_field(const char *text, const char *key, const char *value)
 {
     for (const char *at = text; (at = strstr(at, key)) != NULL;) {
         at += strlen(key);
-        at += strspn(at, "\\\"':= \t");
+        at += strspn(at, "\\\"':=[ \t");
         if (strncasecmp(at, value, strlen(value)) == 0 && !is_in_name(at[strlen(value)]))
             return true;
     }
@@ -83,12 +64,13 @@ static bool has_our_prefix(const char *text)
     return false;
 }
 
-bool text_concerns_us(const char *text)
+bool values_concern_us(const char *text)
 {
     static const char *const words[] = {
-        "LoadBalancer",  "loadBalancerIP",  "loadBalancerIPs",  "loadBalancerClass",
-        "IPAddressPool", "L2Advertisement", "BGPAdvertisement", "BFDProfile",
-        "myASN",         "ipAddressPools",  "l2Advertisements", "bgpAdvertisements",
+        "loadBalancerIP", "loadBalancerIPs", "loadBalancerIPv6", "loadBalancerClass",
+        "IPAddressPool",  "L2Advertisement", "BGPAdvertisement", "BFDProfile",
+        "myASN",          "ipAddressPools",  "l2Advertisements", "bgpAdvertisements",
+        "bgpPeers",       "bfdProfiles",     "address-pools",    "peer-address",
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
@@ -96,6 +78,13 @@ bool text_concerns_us(const char *text)
             return true;
     }
     return has_our_prefix(text) ||
+           (has_word(text, "LoadBalancer") &&
+            (has_field(text, "type", "LoadBalancer") || has_field(text, "Type", "LoadBalancer")));
+}
+
+bool text_concerns_us(const char *text)
+{
+    return values_concern_us(text) || has_word(text, "LoadBalancer") ||
            (text_has_kind(text, "Service") && has_field(text, "type", "LoadBalancer")) ||
            (text_has_kind(text, "Gateway") && has_word(text, "addresses"));
 }
@@ -130,6 +119,22 @@ bool text_concerns_service(const char *text, struct store *s)
     return false;
 }
 
+bool text_has_password(const char *text, struct store *s, const char *namespace)
+{
+    const struct object_list peers = store_list(s, OBJ_BGP_PEER);
+
+    if (!text_has_kind(text, object_kind_name(OBJ_SECRET)) ||
+        (has_word(text, "namespace") && !has_word(text, namespace)))
+        return false;
+    for (size_t i = 0; i < peers.count; i++) {
+        const char *name = peers.items[i]->peer.secret_name;
+
+        if (*name != '\0' && has_field(text, "name", name))
+            return true;
+    }
+    return false;
+}
+
 /* --- templates --- */
 
 static int ignore(void *arg, json_t *doc, unsigned line, struct err *err)
@@ -150,8 +155,8 @@ bool text_hides_mistake(const char *text)
         CLEANUP(input_bytes_done) struct input_bytes s = input_bytes_borrow("", document, len);
         CLEANUP(err_done) struct err err = {0};
 
-        if (strstr(document, "{{") == NULL && text_concerns_us(document) &&
-            documents_read_yaml(&s, ignore, NULL, &err) == -EBADMSG)
+        if (text_concerns_us(document) && documents_read_yaml(&s, ignore, NULL, &err) == -EBADMSG &&
+            !(strstr(document, "{{") != NULL && text_is_template(document)))
             return true;
         text += len;
     }
@@ -182,7 +187,7 @@ static bool scan_file(struct scan *s, const char *folder, const char *path)
 
     if (input_bytes_open(&in, path, INPUT_BYTES_FILE_ONLY, &err) < 0)
         return false;
-    rest = text = unrelated_text(in.bytes, in.len);
+    rest = text = text_without_comments(in.bytes, in.len);
     if (text_concerns_us(text))
         return true;
     while (kustomize_is_file_name(manifest_file_name(path)) &&

@@ -9,21 +9,24 @@
 
 #include "model/store.h"
 
-/* Returns the text of a file without its comments and NUL bytes. The caller frees it. */
-char *unrelated_text(const char *bytes, size_t len);
-
 /* Whether the text has `kind: KIND`, in YAML or JSON. */
 bool text_has_kind(const char *text, const char *kind);
 
 /* Whether the text mentions configuration, a load balancer Service, or a request for an IP. */
 bool text_concerns_us(const char *text);
 
+/* The same for a text without objects, where the word LoadBalancer counts only as a type. */
+bool values_concern_us(const char *text);
+
+/* Whether it has a Secret that a BGPPeer in the store names. `namespace` is MetalLB's. */
+bool text_has_password(const char *text, struct store *s, const char *namespace);
+
 /* Whether it has the endpoints of a load balancer Service in the store, or its Namespace while a
  * pool selects Namespaces by label. */
 bool text_concerns_service(const char *text, struct store *s);
 
-/* Whether a document of a file with "{{" concerns load balancing and has a syntax error, although
- * it has no "{{" itself. */
+/* Whether a document of a template concerns load balancing and has a syntax error, although it is
+ * no template itself. */
 bool text_hides_mistake(const char *text);
 
 /* For a file whose content is not known. */

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Helm values that are a string in another document: `values` of Argo CD, `valuesContent` of k3s,
+ * and the data of a ConfigMap or Secret. If they cannot be read, the IPs and pools in them are
+ * missed.
+ */
+#include "base/text.h"
+#include "manifest/repository_int.h"
+#include "manifest/template_text.h"
+#include "manifest/unrelated.h"
+#include "model/yaml_json.h"
+
+#include <string.h>
+
+enum { EMBEDDED_MAX = 3 }; /* levels of YAML in a string */
+
+struct search {
+    struct repository *repository;
+    const struct document *document;
+    struct map keys; /* the set of each `valuesKey` of a HelmRelease */
+};
+
+static void search_members(const struct search *s, json_t *value, unsigned embedded);
+
+static void report(const struct search *s, const char *values, const struct err *err)
+{
+    struct repository *r = s->repository;
+    const struct document *d = s->document;
+    CLEANUP(xfreep) char *text = text_without_comments(values, strlen(values));
+
+    if (!values_concern_us(text))
+        return;
+    if (text_is_template(text))
+        repository_note_template(r, repository_below_root(r, d->file), values, strlen(values));
+    else if (r->unreadable == NULL)
+        r->unreadable = arena_printf(
+            r->arena, "%s:%u: the Helm values in this document are not valid YAML. Correct %s",
+            d->file, d->line, err_text(err));
+}
+
+static void check_values(const struct search *s, const char *key, const char *text,
+                         unsigned embedded)
+{
+    CLEANUP(yaml_reader_freep) struct yaml_reader *r = yaml_reader_new(key, text, strlen(text));
+    CLEANUP(yaml_doc_done) struct yaml_doc doc = {0};
+    CLEANUP(err_done) struct err err = {0};
+
+    yaml_reader_defer_doubled_keys(r);
+    if (yaml_reader_next(r, &doc, &err) < 0)
+        report(s, text, &err);
+    else
+        search_members(s, doc.value, embedded + 1);
+}
+
+static void search_members(const struct search *s, json_t *value, unsigned embedded)
+{
+    const char *key;
+    json_t *member;
+    size_t i;
+
+    json_array_foreach(value, i, member) search_members(s, member, embedded);
+    json_object_foreach(value, key, member)
+    {
+        if (!json_is_string(member))
+            search_members(s, member, embedded);
+        else if (embedded < EMBEDDED_MAX &&
+                 (strstr(key, "values") != NULL || map_find_str(&s->keys, key) != NULL))
+            check_values(s, key, json_string_value(member), embedded);
+    }
+}
+
+static void add_keys(struct map *keys, const json_t *release)
+{
+    json_t *references = json_object_get(json_object_get(release, "spec"), "valuesFrom"), *item;
+    size_t i;
+
+    json_array_foreach(references, i, item)
+    {
+        if (json_object_get(item, "targetPath") == NULL) /* otherwise it is a single value */
+            (void)map_put_str(keys, json_member_text(item, "valuesKey"), item);
+    }
+}
+
+void repository_check_inline_values(struct repository *r)
+{
+    struct search s = {.repository = r};
+
+    for (size_t i = 0; i < r->document_count; i++)
+        add_keys(&s.keys, r->documents[i].json);
+    for (size_t i = 0; i < r->document_count + r->value_count; i++) {
+        const bool is_object = i < r->document_count;
+
+        s.document = is_object ? &r->documents[i] : &r->values[i - r->document_count];
+        if (!is_object || unrendered_is_release(s.document->json) ||
+            manifest_is_settled(s.document->json))
+            search_members(&s, s.document->json, 0);
+    }
+    map_done(&s.keys);
+}
