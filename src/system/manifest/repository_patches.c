@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "manifest/patch_scope.h"
 #include "manifest/repository_int.h"
+#include "manifest/template_text.h"
 #include "manifest/unrelated.h"
 
 #include <string.h>
