@@ -1,0 +1,473 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The entry node alone. Each test plays the Pod's node and the kernel, one step at a time. */
+#include "relay/shadow_entry_fsm.h"
+
+#include "base/macro.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+enum { POD = 1, OTHER = 2, TOKEN = 7, STEP_MS = 50, PASS_MS = SHADOW_PASS_NS / NS_PER_MS };
+
+static struct lab {
+    struct shadow_entry entry;
+    struct shadow_work work;
+    struct mono now;
+
+    uint64_t pods_node;
+    enum handoff_result placement, lookup, release;
+    uint16_t source_port;
+    bool has_no_keeper;
+
+    size_t lookups, releases, messages;
+    struct mono release_deadline;
+    struct handoff_flow message; /* the last one */
+    uint64_t sent_to;
+} lab;
+
+static enum handoff_result place(void *arg, struct handoff_flow *f, uint64_t *ret_peer)
+{
+    (void)arg;
+    f->via = ip_v4(0xc00002fe);
+    if (lab.placement == HANDOFF_OK || lab.placement == HANDOFF_NO_PEER)
+        *ret_peer = lab.pods_node;
+    return lab.placement;
+}
+
+static bool is_keeper(void *arg, uint64_t peer)
+{
+    (void)arg;
+    return peer != 0 && !lab.has_no_keeper;
+}
+
+static void send_shadow(void *arg, uint64_t peer, const struct handoff_flow *f)
+{
+    (void)arg;
+    lab.messages++;
+    lab.message = *f;
+    lab.sent_to = peer;
+}
+
+static int begin(void **state)
+{
+    (void)state;
+    lab = (struct lab){.now = {1000 * NS_PER_SEC}, .pods_node = POD, .source_port = 1};
+    shadow_entry_init(&lab.entry, (struct shadow_entry_hooks){place, is_keeper, send_shadow, NULL},
+                      101);
+    shadow_entry_next(&lab.entry, lab.now, &lab.work); /* the first pass */
+    return 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    shadow_work_done(&lab.work);
+    shadow_entry_done(&lab.entry);
+    return 0;
+}
+
+static void restart(void)
+{
+    (void)end(NULL);
+    (void)begin(NULL);
+}
+
+static void report(uint32_t client, struct mono syn)
+{
+    const struct handoff_flow f =
+        handoff_flow_of((struct flow_end){ip_v4(0xc6130000 + client), 5000},
+                        (struct flow_end){ip_v4(0xc0000201), 80});
+
+    assert_true(shadow_entry_on_opened(&lab.entry, &f, syn));
+}
+
+static bool asks(void)
+{
+    shadow_entry_next(&lab.entry, lab.now, &lab.work);
+    return lab.work.count > 0;
+}
+
+static void answer(void)
+{
+    for (struct handoff_flow *f = lab.work.flows; f < lab.work.flows + lab.work.count; f++) {
+        if (lab.work.step == HANDOFF_RELEASE) {
+            lab.releases++;
+            lab.release_deadline = lab.work.deadline;
+            f->result = lab.release;
+            continue;
+        }
+        assert_int_equal(lab.work.step, SHADOW_LOOK_UP);
+        assert_true(++lab.lookups < 10000);
+        f->result = lab.lookup;
+        if (lab.lookup == HANDOFF_KERNEL || lab.lookup == HANDOFF_UNTRACKED)
+            continue;
+        f->pod = (struct flow_end){ip_v4(0xc6336402), 8080};
+        f->source = (struct flow_end){ip_v4(0xc6120001), lab.source_port};
+    }
+    shadow_entry_on_kernel(&lab.entry, lab.now, &lab.work);
+    shadow_work_done(&lab.work);
+}
+
+/* Does the work of now and of so many milliseconds, and counts it from zero. */
+static void run_for(int ms)
+{
+    lab.lookups = lab.releases = lab.messages = 0;
+    for (;; ms -= STEP_MS) {
+        (void)shadow_entry_tick(&lab.entry, lab.now);
+        while (asks())
+            answer();
+        if (ms <= 0)
+            return;
+        lab.now = mono_add(lab.now, STEP_MS * NS_PER_MS);
+    }
+}
+
+static void reply_from(uint64_t peer, struct handoff_flow f, enum handoff_result result)
+{
+    f.result = result;
+    shadow_entry_on_reply(&lab.entry, lab.now, peer, &f);
+}
+
+static void reply(enum handoff_result result)
+{
+    reply_from(lab.sent_to, lab.message, result);
+}
+
+static size_t count_of(enum handoff_result result)
+{
+    return lab.entry.table.results[result];
+}
+
+static void open_one(void)
+{
+    report(1, lab.now);
+    run_for(0);
+    assert_int_equal(lab.messages, 1);
+}
+
+static void send_token(void)
+{
+    lab.message.attempt = TOKEN;
+    reply(HANDOFF_UNCONFIRMED);
+}
+
+static void protect_one(void)
+{
+    open_one();
+    send_token();
+    run_for(0);
+    reply(HANDOFF_OK);
+    assert_int_equal(count_of(HANDOFF_OK), 1);
+}
+
+/* --- protecting a connection --- */
+
+static void a_token_is_returned_only_after_another_lookup(void **state)
+{
+    (void)state;
+    open_one();
+    assert_int_equal(lab.sent_to, POD);
+    assert_int_equal(lab.message.attempt % 2, 0); /* so it is never a token */
+    assert_int_equal(lab.message.source.port, 1);
+    assert_true(ip_eq(lab.message.via, ip_v4(0xc00002fe)));
+    send_token();
+    assert_true(asks());
+    assert_int_equal(lab.messages, 1);
+    answer();
+    assert_int_equal(lab.messages, 2);
+    assert_int_equal(lab.message.attempt, TOKEN);
+    assert_int_equal(count_of(HANDOFF_OK), 0);
+    send_token(); /* a repetition */
+    assert_false(asks());
+    reply(HANDOFF_OK);
+    assert_int_equal(count_of(HANDOFF_OK), 1);
+}
+
+static void a_token_is_not_returned_for_a_closed_connection(void **state)
+{
+    (void)state;
+    open_one();
+    send_token();
+    lab.lookup = HANDOFF_UNTRACKED;
+    run_for(2 * PASS_MS);
+    assert_int_equal(lab.messages, 0);
+    assert_int_equal(lab.entry.table.records.count, 0);
+}
+
+static void a_token_is_not_returned_for_the_clients_next_connection(void **state)
+{
+    (void)state;
+    open_one();
+    send_token();
+    lab.source_port = 2;
+    lab.pods_node = OTHER;
+    run_for(0);
+    assert_int_equal(lab.sent_to, OTHER);
+    assert_int_equal(lab.message.source.port, 2);
+    assert_int_equal(lab.message.attempt % 2, 0);
+}
+
+static void a_new_token_ends_the_protection_until_it_is_confirmed(void **state)
+{
+    (void)state;
+    protect_one();
+    run_for(PASS_MS);
+    assert_int_equal(count_of(HANDOFF_OK), 1);
+    lab.message.attempt = TOKEN + 2;
+    reply(HANDOFF_UNCONFIRMED);
+    assert_int_equal(count_of(HANDOFF_OK), 0);
+}
+
+static void only_a_later_syn_starts_over(void **state)
+{
+    const struct mono syn = lab.now;
+
+    (void)state;
+    protect_one();
+    report(1, mono_add(syn, 20 * NS_PER_MS));
+    report(1, (struct mono){0});
+    run_for(1000);
+    assert_int_equal(lab.lookups, 0);
+    report(1, mono_add(syn, 300 * NS_PER_MS));
+    assert_int_equal(count_of(HANDOFF_OK), 0);
+    lab.pods_node = OTHER;
+    run_for(0);
+    assert_int_equal(lab.sent_to, OTHER);
+    assert_int_equal(lab.message.attempt % 2, 0);
+}
+
+static void a_lookup_from_before_a_new_syn_is_repeated(void **state)
+{
+    (void)state;
+    report(1, lab.now);
+    assert_true(asks());
+    report(1, mono_add(lab.now, NS_PER_SEC));
+    lab.lookup = HANDOFF_UNTRACKED;
+    answer();
+    lab.lookup = HANDOFF_OK;
+    run_for(0);
+    assert_int_equal(lab.messages, 1);
+}
+
+static void a_reply_must_match_the_peer_the_connection_and_the_attempt(void **state)
+{
+    static const enum handoff_result results[] = {HANDOFF_OK, HANDOFF_KNOWN, HANDOFF_NO_ROUTE};
+    struct handoff_flow other_source, other_attempt;
+
+    (void)state;
+    open_one();
+    other_source = other_attempt = lab.message;
+    other_source.source.port++;
+    other_attempt.attempt -= 2;
+    for (size_t i = 0; i < ARRAY_SIZE(results); i++) {
+        reply_from(OTHER, lab.message, results[i]);
+        reply_from(POD, other_source, results[i]);
+        reply_from(POD, other_attempt, results[i]);
+        assert_false(asks());
+        assert_int_equal(count_of(HANDOFF_UNCONFIRMED), 1);
+    }
+    reply(HANDOFF_OK);
+    reply(HANDOFF_KNOWN); /* no message is under way */
+    assert_false(asks());
+    assert_int_equal(count_of(HANDOFF_OK), 1);
+}
+
+static void a_connection_keeps_its_peer_when_its_pod_is_no_longer_listed(void **state)
+{
+    (void)state;
+    protect_one();
+    lab.placement = HANDOFF_NO_ENDPOINT;
+    run_for(PASS_MS);
+    assert_int_equal(lab.messages, 1);
+    reply(HANDOFF_OK);
+    shadow_entry_on_peer(&lab.entry, POD);
+    run_for(0);
+    assert_int_equal(lab.messages, 1);
+    assert_int_equal(lab.sent_to, POD);
+}
+
+static void a_changed_peer_gets_its_shadows_again_at_once(void **state)
+{
+    (void)state;
+    protect_one();
+    shadow_entry_on_peer(&lab.entry, OTHER);
+    assert_false(asks());
+    lab.has_no_keeper = true;
+    shadow_entry_on_peer(&lab.entry, POD);
+    assert_int_equal(count_of(HANDOFF_OK), 0);
+    run_for(6000);
+    assert_int_equal(lab.messages, 0);
+    assert_int_equal(count_of(HANDOFF_NO_PEER), 1);
+    lab.has_no_keeper = false;
+    shadow_entry_on_peer(&lab.entry, POD);
+    run_for(0);
+    assert_int_equal(lab.messages, 1);
+    assert_int_equal(lab.message.attempt % 2, 0);
+}
+
+/* --- failures --- */
+
+static void a_message_is_repeated_for_a_second(void **state)
+{
+    (void)state;
+    open_one();
+    run_for(150);
+    assert_int_equal(lab.messages, 0);
+    assert_true(mono_is_set(shadow_entry_tick(&lab.entry, lab.now)));
+    run_for(800);
+    assert_in_range(lab.messages, 3, 8);
+    assert_int_equal(lab.lookups + count_of(HANDOFF_NO_ANSWER), 0);
+    run_for(150);
+    assert_int_equal(count_of(HANDOFF_NO_ANSWER), 1);
+    assert_true(mono_is_set(shadow_entry_tick(&lab.entry, lab.now)));
+    run_for(500);
+    assert_int_equal(lab.lookups, 1);
+    reply(HANDOFF_OK);
+    assert_false(mono_is_set(shadow_entry_tick(&lab.entry, lab.now)));
+}
+
+static void only_a_refusal_that_may_pass_is_retried_before_the_next_pass(void **state)
+{
+    static const struct {
+        enum handoff_result result;
+        size_t retries;
+    } cases[] = {{HANDOFF_NO_ENDPOINT, 1}, {HANDOFF_NO_PEER, 1}, {HANDOFF_UNTRACKED, 1},
+                 {HANDOFF_KERNEL, 1},      {HANDOFF_MARKED, 0},  {HANDOFF_NO_ROUTE, 0},
+                 {HANDOFF_FULL, 0}};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        restart();
+        open_one();
+        run_for(100);
+        reply(cases[i].result);
+        assert_int_equal(count_of(cases[i].result), 1);
+        run_for(450);
+        assert_int_equal(lab.lookups, 0);
+        run_for(150);
+        assert_int_equal(lab.lookups, cases[i].retries);
+        run_for(PASS_MS);
+        assert_true(lab.lookups > 0);
+    }
+}
+
+static void quick_retries_end_and_a_success_or_a_changed_peer_restores_them(void **state)
+{
+    (void)state;
+    open_one();
+    reply(HANDOFF_KERNEL);
+    lab.lookup = HANDOFF_KERNEL;
+    run_for(6000);
+    assert_int_equal(lab.lookups, 7);
+    shadow_entry_on_peer(&lab.entry, POD);
+    run_for(6000);
+    assert_int_equal(lab.lookups, 8);
+    lab.lookup = HANDOFF_OK;
+    run_for(PASS_MS - 12000);
+    reply(HANDOFF_OK);
+    lab.lookup = HANDOFF_KERNEL;
+    run_for(PASS_MS + 6000);
+    assert_int_equal(lab.lookups, 8);
+}
+
+static void a_connection_that_cannot_be_protected_is_counted_and_not_sent(void **state)
+{
+    (void)state;
+    lab.lookup = HANDOFF_MARKED;
+    report(1, lab.now);
+    run_for(1000);
+    assert_int_equal(lab.messages, 0);
+    assert_int_equal(count_of(HANDOFF_MARKED), 1);
+    lab.lookup = HANDOFF_OK;
+    lab.placement = HANDOFF_NO_ENDPOINT;
+    report(2, lab.now);
+    run_for(1000);
+    assert_int_equal(lab.messages, 0);
+    assert_int_equal(count_of(HANDOFF_NO_ENDPOINT), 1);
+    lab.placement = HANDOFF_OK;
+    run_for(500);
+    assert_int_equal(lab.messages, 1);
+}
+
+static void old_connections_leave_half_of_the_window_to_new_ones(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < 1000; i++)
+        report(i, (struct mono){0});
+    run_for(0);
+    assert_int_equal(lab.messages, 128);
+    for (uint32_t i = 1000; i < 2000; i++)
+        report(i, lab.now);
+    run_for(0);
+    assert_int_equal(lab.messages, 128);
+}
+
+/* --- after an adoption --- */
+
+static void an_adopted_entry_is_released_within_a_second_of_its_lookup(void **state)
+{
+    const struct mono looked_up = lab.now;
+
+    (void)state;
+    open_one();
+    run_for(900);
+    reply(HANDOFF_KNOWN);
+    run_for(0);
+    assert_int_equal(lab.releases, 1);
+    assert_int_equal(mono_sub(lab.release_deadline, looked_up), NS_PER_SEC);
+    assert_int_equal(lab.entry.table.records.count, 0);
+}
+
+/* The client may have reused its port while the speaker was stalled. */
+static void a_late_reply_releases_nothing(void **state)
+{
+    (void)state;
+    open_one();
+    lab.now = mono_add(lab.now, NS_PER_SEC);
+    reply(HANDOFF_KNOWN);
+    run_for(0);
+    assert_int_equal(lab.releases, 0);
+    assert_int_equal(lab.messages, 1);
+}
+
+static void a_failed_release_asks_the_peer_again(void **state)
+{
+    (void)state;
+    open_one();
+    reply(HANDOFF_KNOWN);
+    lab.release = HANDOFF_NO_ANSWER;
+    run_for(600);
+    assert_int_equal(lab.releases, 1);
+    assert_int_equal(lab.messages, 1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_token_is_returned_only_after_another_lookup),
+        TEST(a_token_is_not_returned_for_a_closed_connection),
+        TEST(a_token_is_not_returned_for_the_clients_next_connection),
+        TEST(a_new_token_ends_the_protection_until_it_is_confirmed),
+        TEST(only_a_later_syn_starts_over),
+        TEST(a_lookup_from_before_a_new_syn_is_repeated),
+        TEST(a_reply_must_match_the_peer_the_connection_and_the_attempt),
+        TEST(a_connection_keeps_its_peer_when_its_pod_is_no_longer_listed),
+        TEST(a_changed_peer_gets_its_shadows_again_at_once),
+        TEST(a_message_is_repeated_for_a_second),
+        TEST(only_a_refusal_that_may_pass_is_retried_before_the_next_pass),
+        TEST(quick_retries_end_and_a_success_or_a_changed_peer_restores_them),
+        TEST(a_connection_that_cannot_be_protected_is_counted_and_not_sent),
+        TEST(old_connections_leave_half_of_the_window_to_new_ones),
+        TEST(an_adopted_entry_is_released_within_a_second_of_its_lookup),
+        TEST(a_late_reply_releases_nothing),
+        TEST(a_failed_release_asks_the_peer_again),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,498 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The Pod's node alone. Each test plays the entry node and the kernel, one step at a time. */
+#include "relay/shadow_pod_fsm.h"
+
+#include "base/macro.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+enum { ENTRY = 1, OTHER = 2, ATTEMPT = 40, MANY = 5000 };
+
+static struct lab {
+    struct shadow_pod pod;
+    struct shadow_work work;
+    struct mono now;
+    enum shadow_health health[OTHER + 1];
+    enum handoff_result admission;
+    size_t replies;
+    struct handoff_flow reply; /* the last one */
+    uint64_t replied_to;
+} lab;
+
+static enum handoff_result admit(void *arg, uint64_t peer, const struct handoff_flow *f)
+{
+    (void)arg;
+    (void)peer;
+    (void)f;
+    return lab.admission;
+}
+
+static enum shadow_health health(void *arg, uint64_t peer)
+{
+    (void)arg;
+    return lab.health[peer];
+}
+
+static void send_reply(void *arg, uint64_t peer, const struct handoff_flow *f)
+{
+    (void)arg;
+    lab.replies++;
+    lab.reply = *f;
+    lab.replied_to = peer;
+}
+
+static int begin(void **state)
+{
+    (void)state;
+    lab = (struct lab){.now = {1000 * NS_PER_SEC},
+                       .health = {[ENTRY] = SHADOW_PEER_ALIVE, [OTHER] = SHADOW_PEER_ALIVE}};
+    shadow_pod_init(&lab.pod, (struct shadow_pod_hooks){admit, health, send_reply, NULL}, 100);
+    return 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    shadow_work_done(&lab.work);
+    shadow_pod_done(&lab.pod);
+    return 0;
+}
+
+/* A connection of that client, which its entry node has given that source port. */
+static struct handoff_flow flow(uint32_t client, uint16_t port)
+{
+    return (struct handoff_flow){.client = {ip_v4(0xc6130000 + client), 5000},
+                                 .service = {ip_v4(0xc0000201), 80},
+                                 .pod = {ip_v4(0xc6336402), 8080},
+                                 .source = {ip_v4(0xc6120001), port},
+                                 .via = ip_v4(0xc00002fe),
+                                 .attempt = ATTEMPT,
+                                 .result = HANDOFF_UNCONFIRMED};
+}
+
+static void hear(uint64_t peer, struct handoff_flow f)
+{
+    lab.replies = 0;
+    shadow_pod_on_shadow(&lab.pod, peer, &f);
+}
+
+static void answer(enum handoff_result result)
+{
+    for (size_t i = 0; i < lab.work.count; i++)
+        lab.work.flows[i].result = result;
+    shadow_pod_on_kernel(&lab.pod, lab.now, &lab.work);
+    shadow_work_done(&lab.work);
+}
+
+static bool asks(void)
+{
+    shadow_pod_next(&lab.pod, lab.now, &lab.work);
+    return lab.work.count > 0;
+}
+
+/* Does all work. The step has that result, and others succeed. Returns its number of flows. */
+static size_t work(enum handoff_step step, enum handoff_result result)
+{
+    size_t count = 0;
+
+    while (asks()) {
+        count += lab.work.step == step ? lab.work.count : 0;
+        assert_true(count <= 10 * (size_t)MANY);
+        answer(lab.work.step == step ? result : HANDOFF_OK);
+    }
+    return count;
+}
+
+static size_t work_for(int seconds, enum handoff_step step, enum handoff_result result)
+{
+    size_t count = 0;
+
+    for (int i = 0; i < seconds; i++) {
+        lab.now = mono_add(lab.now, NS_PER_SEC);
+        count += work(step, result);
+    }
+    return count;
+}
+
+static void assert_reply(uint64_t peer, struct handoff_flow f, enum handoff_result result)
+{
+    assert_int_equal(lab.replies, 1);
+    assert_int_equal(lab.replied_to, peer);
+    assert_true(handoff_flow_is_same(&lab.reply, &f));
+    assert_int_equal(lab.reply.result, result);
+    if (result != HANDOFF_UNCONFIRMED)
+        assert_int_equal(lab.reply.attempt, f.attempt);
+}
+
+/* Returns the flow with its token. */
+static struct handoff_flow offer(uint64_t peer, struct handoff_flow f, enum handoff_result tagging)
+{
+    hear(peer, f);
+    assert_int_equal(work(SHADOW_TAG, tagging), 1);
+    assert_reply(peer, f, HANDOFF_UNCONFIRMED);
+    assert_int_equal(lab.reply.attempt % 2, 1); /* so it is never an attempt of the entry node */
+    return lab.reply;
+}
+
+static struct handoff_flow protect(uint64_t peer, struct handoff_flow f)
+{
+    f = offer(peer, f, HANDOFF_UNCONFIRMED);
+    hear(peer, f);
+    assert_reply(peer, f, HANDOFF_OK);
+    return f;
+}
+
+static void declare(uint64_t peer, enum shadow_health verdict)
+{
+    lab.health[peer] = verdict;
+    shadow_pod_on_death(&lab.pod);
+}
+
+static size_t adoptions_at_death(uint64_t peer)
+{
+    declare(peer, SHADOW_PEER_DEAD);
+    return work(SHADOW_ADOPT, HANDOFF_OK);
+}
+
+static struct handoff_flow adopt_one(void)
+{
+    const struct handoff_flow f = protect(ENTRY, flow(1, 1));
+
+    assert_int_equal(adoptions_at_death(ENTRY), 1);
+    return f;
+}
+
+/* --- keeping a shadow --- */
+
+static void a_refused_shadow_gets_the_reason_and_no_tag(void **state)
+{
+    (void)state;
+    lab.admission = HANDOFF_NO_ROUTE;
+    hear(ENTRY, flow(1, 1));
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_OK), 0);
+    assert_reply(ENTRY, flow(1, 1), HANDOFF_NO_ROUTE);
+}
+
+static void a_failed_tag_is_reported_and_ends_the_shadow(void **state)
+{
+    static const enum handoff_result results[] = {HANDOFF_UNTRACKED, HANDOFF_MARKED,
+                                                  HANDOFF_KERNEL};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(results); i++) {
+        const struct handoff_flow f = protect(ENTRY, flow(1, (uint16_t)(1 + i)));
+
+        hear(ENTRY, f);
+        assert_int_equal(work(SHADOW_TAG, results[i]), 1);
+        assert_reply(ENTRY, f, results[i]);
+    }
+    assert_int_equal(adoptions_at_death(ENTRY), 0);
+}
+
+static void a_repeated_shadow_does_not_confirm_itself(void **state)
+{
+    const struct handoff_flow first = offer(ENTRY, flow(1, 1), HANDOFF_UNCONFIRMED);
+
+    (void)state;
+    assert_int_equal(offer(ENTRY, flow(1, 1), HANDOFF_OK).attempt, first.attempt);
+    assert_int_equal(adoptions_at_death(ENTRY), 0);
+}
+
+static void the_token_of_an_earlier_entry_confirms_nothing(void **state)
+{
+    const struct handoff_flow stale = offer(ENTRY, flow(1, 1), HANDOFF_UNCONFIRMED);
+    const struct handoff_flow fresh = offer(ENTRY, flow(1, 1), HANDOFF_UNCONFIRMED);
+
+    (void)state;
+    assert_int_not_equal(stale.attempt, fresh.attempt);
+    assert_int_equal(offer(ENTRY, stale, HANDOFF_OK).attempt, fresh.attempt);
+    assert_int_equal(adoptions_at_death(ENTRY), 0);
+}
+
+static void a_token_confirms_only_its_own_connection_and_peer(void **state)
+{
+    struct handoff_flow other_client = offer(ENTRY, flow(1, 1), HANDOFF_UNCONFIRMED);
+    struct handoff_flow other_service = offer(ENTRY, flow(2, 2), HANDOFF_UNCONFIRMED);
+
+    (void)state;
+    other_client.client.port++;
+    other_service.service.port++;
+    (void)offer(ENTRY, other_client, HANDOFF_OK);
+    (void)offer(ENTRY, other_service, HANDOFF_OK);
+    (void)offer(OTHER, offer(ENTRY, flow(3, 3), HANDOFF_UNCONFIRMED), HANDOFF_OK);
+    assert_int_equal(adoptions_at_death(ENTRY) + adoptions_at_death(OTHER), 0);
+}
+
+static void an_entry_that_has_lost_its_tag_needs_a_new_token(void **state)
+{
+    const struct handoff_flow f = protect(ENTRY, flow(1, 1));
+
+    (void)state;
+    assert_int_not_equal(offer(ENTRY, f, HANDOFF_UNCONFIRMED).attempt, f.attempt);
+    assert_int_equal(adoptions_at_death(ENTRY), 0);
+}
+
+static void a_shadow_outlasts_the_listing_of_its_pod_and_its_peers_restart(void **state)
+{
+    (void)state;
+    (void)protect(ENTRY, flow(1, 1));
+    lab.admission = HANDOFF_NO_ENDPOINT;
+    hear(ENTRY, flow(1, 1));
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_OK), 1);
+    assert_reply(ENTRY, flow(1, 1), HANDOFF_OK);
+    hear(ENTRY, flow(2, 1));
+    assert_reply(ENTRY, flow(2, 1), HANDOFF_NO_ENDPOINT);
+    assert_int_equal(adoptions_at_death(ENTRY), 1);
+}
+
+static void a_pass_ends_only_the_shadows_of_closed_connections(void **state)
+{
+    (void)state;
+    (void)protect(ENTRY, flow(1, 1));
+    assert_int_equal(work_for(60, SHADOW_VERIFY, HANDOFF_OK), 4);
+    assert_int_equal(work_for(60, SHADOW_VERIFY, HANDOFF_KERNEL), 4);
+    assert_int_equal(work_for(60, SHADOW_VERIFY, HANDOFF_UNTRACKED), 1);
+    assert_int_equal(adoptions_at_death(ENTRY), 0);
+}
+
+static void a_flood_of_shadows_is_dropped_while_the_kernel_is_busy(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 2 * MANY; i++)
+        hear(ENTRY, flow(1, 1));
+    assert_in_range(work(SHADOW_TAG, HANDOFF_UNTRACKED), 1000, MANY);
+}
+
+static void a_full_table_says_so(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < SHADOWS_MAX; i++) {
+        struct handoff_flow f = flow(i, 1);
+
+        f.source.ip = f.client.ip;
+        assert_non_null(shadow_add(&lab.pod.kept, &f));
+    }
+    hear(ENTRY, flow(1, 2));
+    assert_true(asks());
+    answer(HANDOFF_UNCONFIRMED);
+    assert_reply(ENTRY, flow(1, 2), HANDOFF_FULL);
+}
+
+/* --- adoption --- */
+
+static void only_the_connections_of_a_dead_peer_are_adopted(void **state)
+{
+    const struct handoff_flow f = protect(ENTRY, flow(1, 1));
+
+    (void)state;
+    (void)protect(OTHER, flow(2, 2));
+    declare(ENTRY, SHADOW_PEER_UNSURE);
+    assert_int_equal(work_for(100, SHADOW_ADOPT, HANDOFF_OK), 0);
+    declare(ENTRY, SHADOW_PEER_DEAD);
+    assert_true(asks());
+    assert_int_equal(lab.work.step, SHADOW_ADOPT);
+    assert_int_equal(lab.work.count, 1);
+    assert_true(handoff_flow_is_same(&lab.work.flows[0], &f));
+    answer(HANDOFF_OK);
+    assert_int_equal(lab.pod.adoptions, 1);
+    assert_int_equal(lab.pod.failures, 0);
+    assert_int_equal(adoptions_at_death(ENTRY), 0);
+}
+
+static void a_peer_that_is_back_before_its_turn_keeps_its_connections(void **state)
+{
+    (void)state;
+    (void)protect(ENTRY, flow(1, 1));
+    declare(ENTRY, SHADOW_PEER_DEAD);
+    lab.health[ENTRY] = SHADOW_PEER_ALIVE;
+    assert_int_equal(work(SHADOW_ADOPT, HANDOFF_OK), 0);
+    assert_int_equal(adoptions_at_death(ENTRY), 1);
+}
+
+static void a_token_that_arrives_after_the_death_still_counts(void **state)
+{
+    const struct handoff_flow f = offer(ENTRY, flow(1, 1), HANDOFF_UNCONFIRMED);
+
+    (void)state;
+    assert_int_equal(adoptions_at_death(ENTRY), 0);
+    hear(ENTRY, f);
+    assert_int_equal(work(SHADOW_ADOPT, HANDOFF_OK), 1);
+}
+
+static void a_death_during_a_pass_loses_no_shadow(void **state)
+{
+    (void)state;
+    (void)protect(ENTRY, flow(1, 1));
+    lab.now = mono_add(lab.now, SHADOW_PASS_NS);
+    assert_true(asks());
+    declare(ENTRY, SHADOW_PEER_DEAD);
+    answer(HANDOFF_OK);
+    assert_int_equal(work(SHADOW_ADOPT, HANDOFF_OK), 1);
+}
+
+static void a_rejected_adoption_is_tried_three_times_and_counted_once(void **state)
+{
+    (void)state;
+    (void)protect(ENTRY, flow(1, 1));
+    declare(ENTRY, SHADOW_PEER_DEAD);
+    assert_int_equal(work_for(60, SHADOW_ADOPT, HANDOFF_KERNEL), 3);
+    assert_int_equal(lab.pod.failures, 1);
+    assert_int_equal(lab.pod.adoptions, 0);
+    assert_int_equal(work_for(60, SHADOW_RENEW, HANDOFF_OK), 0);
+}
+
+static void a_closed_connection_is_neither_adopted_nor_a_failure(void **state)
+{
+    (void)state;
+    (void)protect(ENTRY, flow(1, 1));
+    declare(ENTRY, SHADOW_PEER_DEAD);
+    assert_int_equal(work(SHADOW_ADOPT, HANDOFF_UNTRACKED), 1);
+    assert_int_equal(lab.pod.failures + lab.pod.adoptions, 0);
+    assert_int_equal(work_for(60, SHADOW_RENEW, HANDOFF_OK), 0);
+}
+
+static void a_large_adoption_comes_in_batches_and_can_stop_between_them(void **state)
+{
+    size_t first;
+
+    (void)state;
+    for (uint16_t i = 1; i <= MANY; i++)
+        (void)protect(ENTRY, flow(i, i));
+    declare(ENTRY, SHADOW_PEER_DEAD);
+    assert_true(asks());
+    first = lab.work.count;
+    assert_in_range(first, 500, MANY / 2);
+    answer(HANDOFF_OK);
+    lab.health[ENTRY] = SHADOW_PEER_ALIVE;
+    assert_int_equal(work(SHADOW_ADOPT, HANDOFF_OK), 0);
+    assert_int_equal(adoptions_at_death(ENTRY), MANY - first);
+}
+
+static void adoptions_come_first_and_renewals_before_tags(void **state)
+{
+    static const enum handoff_step steps[] = {SHADOW_ADOPT, SHADOW_RENEW, SHADOW_TAG};
+
+    (void)state;
+    (void)adopt_one();
+    (void)protect(OTHER, flow(2, 2));
+    lab.now = mono_add(lab.now, lab.pod.renew_ns);
+    hear(OTHER, flow(3, 3));
+    declare(OTHER, SHADOW_PEER_DEAD);
+    for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
+        assert_true(asks());
+        assert_int_equal(lab.work.step, steps[i]);
+        answer(HANDOFF_OK);
+    }
+}
+
+/* --- after an adoption --- */
+
+static void renewals_go_on_until_the_peer_has_been_alive_for_a_minute(void **state)
+{
+    (void)state;
+    lab.pod.renew_ns = 5 * NS_PER_SEC;
+    (void)adopt_one();
+    assert_int_equal(work_for(300, SHADOW_RENEW, HANDOFF_OK), 60);
+    lab.health[ENTRY] = SHADOW_PEER_ALIVE;
+    assert_int_equal(work_for(50, SHADOW_RENEW, HANDOFF_OK), 10);
+    lab.health[ENTRY] = SHADOW_PEER_UNSURE;
+    assert_int_equal(work_for(300, SHADOW_RENEW, HANDOFF_OK), 60);
+    lab.health[ENTRY] = SHADOW_PEER_ALIVE;
+    assert_in_range(work_for(300, SHADOW_RENEW, HANDOFF_OK), 13, 14);
+}
+
+static void the_minute_also_holds_if_the_peer_is_back_at_once(void **state)
+{
+    (void)state;
+    (void)protect(ENTRY, flow(1, 1));
+    declare(ENTRY, SHADOW_PEER_DEAD);
+    assert_true(asks());
+    lab.health[ENTRY] = SHADOW_PEER_ALIVE;
+    answer(HANDOFF_OK);
+    assert_in_range(work_for(300, SHADOW_RENEW, HANDOFF_OK), 5, 6);
+}
+
+static void renewals_end_with_the_connection_but_not_with_an_error(void **state)
+{
+    (void)state;
+    (void)adopt_one();
+    assert_int_equal(work_for(60, SHADOW_RENEW, HANDOFF_KERNEL), 4);
+    assert_int_equal(work_for(60, SHADOW_RENEW, HANDOFF_UNTRACKED), 1);
+}
+
+static void a_clients_next_adopted_connection_replaces_the_record(void **state)
+{
+    (void)state;
+    (void)adopt_one();
+    (void)protect(OTHER, flow(1, 2));
+    assert_int_equal(adoptions_at_death(OTHER), 1);
+    lab.health[ENTRY] = SHADOW_PEER_ALIVE;
+    assert_int_equal(work_for(300, SHADOW_RENEW, HANDOFF_OK), 20);
+}
+
+static void a_returning_peer_learns_of_the_adoption_even_without_a_bypass(void **state)
+{
+    const struct handoff_flow f = adopt_one();
+
+    (void)state;
+    lab.health[ENTRY] = SHADOW_PEER_ALIVE;
+    lab.admission = HANDOFF_NO_ENDPOINT;
+    hear(ENTRY, f);
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_KNOWN), 1);
+    assert_reply(ENTRY, f, HANDOFF_KNOWN);
+    hear(ENTRY, f);
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_UNTRACKED), 1);
+    assert_reply(ENTRY, f, HANDOFF_KNOWN);
+}
+
+static void no_other_connection_of_the_client_counts_as_adopted(void **state)
+{
+    const struct handoff_flow f = adopt_one();
+
+    (void)state;
+    hear(ENTRY, flow(1, 2));
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_UNTRACKED), 1);
+    assert_reply(ENTRY, flow(1, 2), HANDOFF_UNTRACKED);
+    hear(OTHER, f);
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_UNTRACKED), 1);
+    assert_reply(OTHER, f, HANDOFF_UNTRACKED);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_refused_shadow_gets_the_reason_and_no_tag),
+        TEST(a_failed_tag_is_reported_and_ends_the_shadow),
+        TEST(a_repeated_shadow_does_not_confirm_itself),
+        TEST(the_token_of_an_earlier_entry_confirms_nothing),
+        TEST(a_token_confirms_only_its_own_connection_and_peer),
+        TEST(an_entry_that_has_lost_its_tag_needs_a_new_token),
+        TEST(a_shadow_outlasts_the_listing_of_its_pod_and_its_peers_restart),
+        TEST(a_pass_ends_only_the_shadows_of_closed_connections),
+        TEST(a_flood_of_shadows_is_dropped_while_the_kernel_is_busy),
+        TEST(a_full_table_says_so),
+        TEST(only_the_connections_of_a_dead_peer_are_adopted),
+        TEST(a_peer_that_is_back_before_its_turn_keeps_its_connections),
+        TEST(a_token_that_arrives_after_the_death_still_counts),
+        TEST(a_death_during_a_pass_loses_no_shadow),
+        TEST(a_rejected_adoption_is_tried_three_times_and_counted_once),
+        TEST(a_closed_connection_is_neither_adopted_nor_a_failure),
+        TEST(a_large_adoption_comes_in_batches_and_can_stop_between_them),
+        TEST(adoptions_come_first_and_renewals_before_tags),
+        TEST(renewals_go_on_until_the_peer_has_been_alive_for_a_minute),
+        TEST(the_minute_also_holds_if_the_peer_is_back_at_once),
+        TEST(renewals_end_with_the_connection_but_not_with_an_error),
+        TEST(a_clients_next_adopted_connection_replaces_the_record),
+        TEST(a_returning_peer_learns_of_the_adoption_even_without_a_bypass),
+        TEST(no_other_connection_of_the_client_counts_as_adopted),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
