@@ -29,6 +29,7 @@ foreach file : ['announce/node', 'bfd/fake_bfd_socket', 'bgp/bgp_fsm_script', 'b
     'controller/world', 'decide/fixture', 'ipam/builder', 'kube/fake_client', 'kube/fake_server', 'kube/fake_writes',
     'l2/fake_responders', 'gossip/gossip_sim', 'heartbeat/heartbeat_sim', 'net/fake_addr_filter', 'net/fake_clock',
     'net/fake_interfaces', 'net/fake_packet', 'net/fake_privileges', 'netfilter/fake_return_path', 'net/fake_tcp', 'peering/bench',
+    'netfilter/conntrack_lab',
     'peering/bgp_stage', 'peering/fake_ra_socket', 'probe/fake_hosts', 'speaker/bench', 'speaker/owner_sim', 'speaker/router']
   path = folder_of[file.split('/')[0]] / file.split('/')[1] + '.c'
   whole += {file: declare_dependency(link_whole: static_library(file.underscorify(), path, dependencies: headers))}
@@ -61,6 +62,8 @@ speaker_router = [whole['speaker/router'], fake_routers, rib_message]
 
 wrapped_netlink = declare_dependency(link_args:
   '-Wl,--wrap=mnl_socket_sendto,--wrap=mnl_socket_recvfrom,--wrap=mnl_socket_get_fd')
+conntrack_lab = [whole['netfilter/conntrack_lab'],
+  declare_dependency(link_args: '-Wl,--wrap=mnl_socket_sendto,--wrap=mnl_socket_recvfrom')]
 wrapped_threads = declare_dependency(link_args: '-Wl,--wrap=pthread_create')
 wrapped_time = declare_dependency(link_args: '-Wl,--wrap=time')
 
@@ -295,9 +298,11 @@ foreach name, deps : {
   'net/uplinks': [net],
   'netfilter/address_table': [wrapped_netlink, netfilter],
   'netfilter/conntrack': [wrapped_netlink, netfilter],
+  'netfilter/handoff_kernel': [conntrack_lab, netfilter],
   'netfilter/restamp_table': [wrapped_netlink, netfilter],
   'netfilter/rules_process': [fake_clock, netfilter],
   'netfilter/rules_wire': [netfilter],
+  'netfilter/shadow_kernel': [conntrack_lab, netfilter],
   'netfilter/stale_flows': [fake_clock, netfilter],
   'peering/bgp_rows': [bgp_stage, peering],
   'peering/bgp_tables': [bgp_stage, peering],
