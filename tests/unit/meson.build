@@ -338,6 +338,7 @@ foreach name, deps : {
   'speaker/diversion': [speaker],
   'speaker/owners': [owner_sim, sim_net, speaker],
   'speaker/pod_fate': [speaker],
+  'speaker/pod_index': [speaker],
   'speaker/speaker_feed': [speaker_bench, speaker_router, speaker],
   'speaker/speaker_findings': [speaker_bench, speaker_router, whole['kube/fake_writes'], speaker],
   'speaker/response_memory': [whole['kube/fake_server'], whole['net/fake_clock'], whole['kube/fake_writes'], speaker],

@@ -184,6 +184,7 @@ static void set_record(struct speaker *sp, struct speaker_service *s, const stru
     sp->sharers.is_outdated |= service_is_sharer(sp, s);
     if (sp->passed && service_record_gains_address(s->record, before, part_index(s->key)))
         s->announced.is_given = true;
+    pod_index_on_change(&sp->pods, s->key);
     s->is_edited = sp->synced; /* the initial list is not an edit */
     mark(sp, s);
 }
@@ -211,6 +212,7 @@ static void slices_changed(struct speaker *sp, struct speaker_service *s)
 {
     sp->sharers.is_outdated |= service_is_sharer(sp, s);
     node_flows_set_endpoints(sp, s, false);
+    pod_index_on_change(&sp->pods, s->key);
     if (s->record != NULL)
         mark_parts(sp, s);
     else
@@ -720,6 +722,13 @@ static void each_endpoint(const void *arg, void (*fn)(void *fn_arg, struct ip ip
     }
 }
 
+static const char *node_of_pod(void *arg, struct ip pod)
+{
+    struct speaker *sp = arg;
+
+    return pod_index_node_of(&sp->pods, &sp->services, sp->options->lb_class, pod);
+}
+
 static const struct decide_world *world_of(const void *arg)
 {
     const struct speaker *sp = arg;
@@ -765,6 +774,7 @@ void speaker_feed_init(struct speaker *sp)
         .each_address = each_address,
         .each_own_address = each_own_address,
         .each_endpoint = each_endpoint,
+        .node_of_pod = node_of_pod,
         .world = world_of,
         .changed = on_announced,
         .edited = on_edited,
@@ -804,6 +814,7 @@ void speaker_feed_done(struct speaker *sp)
     timer_stop(&sp->config.upgrade);
     speaker_rules_done(sp);
     sharers_done(sp);
+    pod_index_done(&sp->pods);
     snapshot_unref(sp->config.cfg);
     fault_list_done(&sp->config.skipped);
     map_done(&sp->config.warned);

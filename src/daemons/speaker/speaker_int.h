@@ -20,6 +20,7 @@
 #include "kube/kube_config_state.h"
 #include "model/fault.h"
 #include "model/speaker_report.h"
+#include "speaker/pod_index.h"
 #include "speaker/report_pause.h"
 #include "speaker/service_table.h"
 #include "speaker/session_errors.h"
@@ -265,6 +266,7 @@ struct speaker {
 
     struct speaker_config config;
     struct service_table services;
+    struct pod_index pods;
     struct service_list dirty;
     struct sharers sharers;
     struct edits edits;

@@ -70,6 +70,7 @@ struct announce_feed {
     /* The endpoints of those Services, each with its node. For forwarding, too. */
     void (*each_endpoint)(const void *arg, void (*fn)(void *fn_arg, struct ip ip, const char *node),
                           void *fn_arg);
+    const char *(*node_of_pod)(void *arg, struct ip pod); /* as in struct relay_options */
     /* The nodes and the configuration, or NULL if a part is missing. For forwarding, too. */
     const struct decide_world *(*world)(const void *arg);
     /* Every node that announces the Service by BGP, as far as known here. */

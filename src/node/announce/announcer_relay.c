@@ -64,12 +64,11 @@ static bool announces(void *arg, struct ip ip)
     return l2_has(((const struct announcer *)arg)->l2, ip);
 }
 
-static void each_endpoint(void *arg, void (*fn)(void *fn_arg, struct ip ip, const char *node),
-                          void *fn_arg)
+static const char *node_of_pod(void *arg, struct ip pod)
 {
     const struct announcer *a = arg;
 
-    a->feed->each_endpoint(a->feed->arg, fn, fn_arg);
+    return a->feed->node_of_pod(a->feed->arg, pod);
 }
 
 /* --- links --- */
@@ -153,7 +152,7 @@ void announcer_open_relay(struct announcer *a, void (*changed)(void *arg))
         .is_rival = is_rival,
         .drain_of = drain_of,
         .announces = announces,
-        .each_endpoint = each_endpoint,
+        .node_of_pod = node_of_pod,
         .stands_aside = stands_aside,
         .changed = changed,
         .arg = a,

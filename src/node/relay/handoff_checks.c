@@ -21,31 +21,13 @@ struct unlisted_pod {
     struct mono until; /* both are valid until then */
 };
 
-static void forget_pods(struct handoff_checks *c)
-{
-    map_done(&c->pods);
-    c->pods = (struct map){0};
-    arena_free(TAKE(c->arena));
-    c->read_at = (struct mono){0};
-}
-
 void handoff_checks_rest(struct handoff_checks *c)
 {
-    forget_pods(c);
+    c->read_at = (struct mono){0};
     MAP_EACH (&c->unlisted, e)
         free(e->value);
     map_done(&c->unlisted);
     c->routes = routes_free(c->routes);
-}
-
-static void add_pod(void *arg, struct ip ip, const char *node)
-{
-    struct handoff_checks *c = arg;
-    const struct ip_key key = ip_key(ip);
-
-    if (map_find(&c->pods, &key, sizeof(key)) == NULL)
-        (void)map_put(&c->pods, arena_memdup(c->arena, &key, sizeof(key)), sizeof(key),
-                      arena_strdup(c->arena, node));
 }
 
 /* IPVS has a table of its own, and Cilium's Pod traffic can bypass netfilter. */
@@ -60,22 +42,17 @@ enum handoff_result handoff_checks_obstacle(struct handoff_checks *c)
     return membership_has_key(c->options->membership) ? HANDOFF_OK : HANDOFF_NO_KEY;
 }
 
-static void refresh(struct handoff_checks *c)
+static void refresh_obstacle(struct handoff_checks *c)
 {
     if (mono_is_set(c->read_at) && mono_sub(mono_now(), c->read_at) < FRESH_NS)
         return;
-    forget_pods(c);
-    c->arena = arena_new();
-    c->options->each_endpoint(c->options->arg, add_pod, c);
     c->obstacle = handoff_checks_obstacle(c);
     c->read_at = mono_now();
 }
 
 static const char *node_of(const struct handoff_checks *c, struct ip pod)
 {
-    const struct ip_key key = ip_key(pod);
-
-    return map_find(&c->pods, &key, sizeof(key));
+    return c->options->node_of_pod(c->options->arg, pod);
 }
 
 static struct unlisted_pod *unlisted_get(struct handoff_checks *c, struct ip pod)
@@ -179,10 +156,8 @@ enum handoff_result handoff_checks_give(struct handoff_checks *c, struct handoff
                                         const char **ret_node)
 {
     const struct relay_options *o = c->options;
-    const char *node;
+    const char *node = node_of(c, f->pod.ip);
 
-    refresh(c);
-    node = node_of(c, f->pod.ip);
     *ret_node = node = node != NULL ? node : unlisted_get(c, f->pod.ip)->node;
     if (node[0] == '\0')
         return HANDOFF_NO_ENDPOINT;
@@ -203,7 +178,7 @@ enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct h
     const bool has_left = relay_member_has_left(o->membership, from);
     const char *node;
 
-    refresh(c);
+    refresh_obstacle(c);
     if (c->obstacle != HANDOFF_OK)
         return c->obstacle;
     if (o->drain_of(o->arg, from) == RELAY_IN_SERVICE && !has_left)
@@ -219,10 +194,8 @@ enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct h
 enum handoff_result handoff_checks_shadow(struct handoff_checks *c, struct handoff_flow *f,
                                           const char **ret_node)
 {
-    const char *node;
+    const char *node = node_of(c, f->pod.ip);
 
-    refresh(c);
-    node = node_of(c, f->pod.ip);
     if (node == NULL)
         return HANDOFF_NO_ENDPOINT;
     if (str_eq(node, c->options->node))
@@ -238,7 +211,6 @@ enum handoff_result handoff_checks_keep(struct handoff_checks *c, const struct h
     enum handoff_result result;
     struct ip via = {0};
 
-    refresh(c);
     if (!ip_list_has(c->addresses, f->service.ip) ||
         !str_eq(node_of(c, f->pod.ip), c->options->node))
         return HANDOFF_NO_ENDPOINT;

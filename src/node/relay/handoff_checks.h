@@ -14,10 +14,8 @@ struct handoff_checks {
 
     bool is_leaving;       /* this speaker is about to exit */
     struct routes *routes; /* NULL until it is needed */
-    struct arena *arena;   /* of `pods` */
-    struct map pods;       /* struct ip_key -> the name of its node */
     struct map unlisted;   /* struct ip_key -> a Pod that is in no EndpointSlice; owned */
-    struct mono read_at;   /* of `pods` and `obstacle` */
+    struct mono read_at;   /* of `obstacle` */
     enum handoff_result obstacle;
 };
 

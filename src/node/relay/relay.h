@@ -34,9 +34,8 @@ struct relay_options {
     bool (*is_rival)(void *arg, const char *node);
     enum relay_drain (*drain_of)(void *arg, const char *node);
     bool (*announces)(void *arg, struct ip ip); /* this node does, in Layer 2 */
-    /* The endpoints of all Services, each with its node. */
-    void (*each_endpoint)(void *arg, void (*fn)(void *fn_arg, struct ip ip, const char *node),
-                          void *fn_arg);
+    /* NULL if no EndpointSlice lists the IP; "" if it has no node. Valid until the next call. */
+    const char *(*node_of_pod)(void *arg, struct ip pod);
     /* This node has adopted connections to the IP that had entered through `node`. May be NULL. */
     void (*adopted)(void *arg, const char *node, struct ip ip, size_t count);
     bool (*stands_aside)(void *arg); /* other nodes announce IPs, and ours cannot */
