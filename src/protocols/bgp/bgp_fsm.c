@@ -22,13 +22,14 @@
  *   Active
  *   OpenSent     acceptable OPEN                    OpenConfirm  send KEEPALIVE, stop dialling
  *   OpenSent     connection lost                    Active       start ConnectRetry
+ *   OpenSent     hold timer                         Active       NOTIFICATION, close, ConnectRetry
  *   OpenConfirm  KEEPALIVE                          Established  BGP_DO_UP
  *   OpenConfirm  connection lost                    Idle         start the idle hold
  *   Established  KEEPALIVE, UPDATE, ROUTE-REFRESH   Established  restart the hold timer
  *   Established  connection lost                    Idle         BGP_DO_DOWN, idle hold
  *   Established  BFD down                           Idle         cease 6/10, close, idle hold
  *   OpenSent     invalid or unexpected message;     Idle         NOTIFICATION, close, idle hold
- *   and later    hold timer or send hold timer
+ *   and later    later also a hold timer
  *   OpenSent     NOTIFICATION                       Idle         close, idle hold
  *   and later    NOTIFICATION 6/5 or 6/7            as for a lost connection
  *
@@ -42,6 +43,7 @@
  *   does not grow while the peer cannot be reached at all.
  * - Before the first session, a peer that accepts and closes is dialled more often: see
  *   awaits_takeover.
+ * - The hold time in OpenSent begins at 10 s: see bgp_fsm_expect_open.
  * - A failed dial leads to Active, not to Idle.
  * - In a collision our KEEPALIVE may be withheld: see "OPEN and collisions".
  */
@@ -166,7 +168,7 @@ static unsigned hold_of(const struct bgp_fsm_conn *conn)
     case BGP_PHASE_DIALING:
         return 0;
     case BGP_PHASE_OPEN_SENT:
-        return BGP_OPEN_HOLD_S;
+        return conn->open_wait_s;
     case BGP_PHASE_OPEN_CONFIRM:
         return conn->agreed.hold_s != 0 ? conn->agreed.hold_s : BGP_OPEN_HOLD_S;
     case BGP_PHASE_ESTABLISHED:
@@ -531,6 +533,7 @@ static void enter_open_sent(struct bgp_fsm *f, struct mono now, enum bgp_side c)
     *conn = (struct bgp_fsm_conn){
         .phase = BGP_PHASE_OPEN_SENT, .since = now, .graceful = f->options.graceful};
     conn->is_plain = f->offer.is_plain;
+    conn->open_wait_s = f->open_wait_s > BGP_OPEN_WAIT_S ? f->open_wait_s : BGP_OPEN_WAIT_S;
     bgp_fsm_start_hold(conn, now);
     send_open(f, c, now);
 }
@@ -649,6 +652,7 @@ void bgp_fsm_got_open(struct bgp_fsm *f, struct mono now, enum bgp_side c,
     bool wins = bgp_agree_winner(&f->options, a) == c;
     struct bgp_fsm_conn *conn = &f->conns[c];
 
+    bgp_fsm_expect_open(f, 2 * mono_sub(now, conn->since) / NS_PER_SEC);
     conn->agreed = *a;
     conn->agreed.keeps_routes = conn->graceful && a->peer_caps.graceful;
     switch (f->conns[other].phase) {
@@ -707,12 +711,18 @@ static void hold_expired(struct bgp_fsm *f, struct mono now, enum bgp_side c)
     const struct bgp_fsm_conn *conn = &f->conns[c];
     char why[64];
 
-    if (conn->phase == BGP_PHASE_OPEN_SENT)
-        snprintf(why, sizeof(why), "no OPEN within %u s", hold_of(conn));
-    else
-        snprintf(why, sizeof(why), "no message within the hold time of %u s", hold_of(conn));
     f->counts.hold_expirations++;
-    bgp_fsm_fail(f, now, c, &e, why);
+    if (conn->phase != BGP_PHASE_OPEN_SENT) {
+        snprintf(why, sizeof(why), "no message within the hold time of %u s", hold_of(conn));
+        bgp_fsm_fail(f, now, c, &e, why);
+        return;
+    }
+    /* This counts as a lost connection, because an idle hold would refuse the router's dials. */
+    snprintf(why, sizeof(why), "no OPEN within %u s", hold_of(conn));
+    bgp_fsm_expect_open(f, 2 * (int64_t)hold_of(conn));
+    bgp_fsm_set_error(f, c, BGP_WHY_OTHER, why);
+    bgp_fsm_close(f, now, c, &e);
+    bgp_fsm_conn_ended(f, now, c, BGP_PHASE_OPEN_SENT, BGP_ENDED_BY_TCP);
 }
 
 static void send_hold_expired(struct bgp_fsm *f, struct mono now, enum bgp_side c)

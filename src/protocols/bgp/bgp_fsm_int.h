@@ -10,7 +10,8 @@
 
 /* RFC 4271 sections 8 and 10, RFC 9687. */
 enum {
-    BGP_OPEN_HOLD_S = 240,     /* before a hold time is agreed, or while it is 0 */
+    BGP_OPEN_WAIT_S = 10,      /* the wait for an OPEN doubles from here to the next value */
+    BGP_OPEN_HOLD_S = 240,     /* in OpenConfirm, if the agreed hold time is 0 */
     BGP_SEND_HOLD_MIN_S = 480, /* or twice the hold time, when that is more */
     BGP_RETRY_FIRST_S = 1,     /* ConnectRetry and the idle hold double from here ... */
     BGP_RETRY_MAX_S = 120,     /* ... to here */
@@ -47,6 +48,7 @@ struct bgp_fsm_conn {
     enum bgp_phase phase;
     struct mono since;                      /* of the TCP connection */
     struct mono hold, keepalive, send_hold; /* when they expire */
+    unsigned open_wait_s;                   /* the hold time in OpenSent */
     struct mono withheld;        /* our KEEPALIVE is withheld until then (collision); else unset */
     bool confirmed;              /* the peer's KEEPALIVE arrived meanwhile */
     bool graceful;               /* our OPEN listed the families in capability 64 */
@@ -72,6 +74,7 @@ struct bgp_fsm {
     bool idle_hold;               /* `retry` is the end of the idle hold ... */
     bool refusing;                /* ... in which connections of the peer are refused */
     unsigned retry_s, idle_s;     /* the next delays, before jitter */
+    unsigned open_wait_s;         /* for the next connection, if above BGP_OPEN_WAIT_S */
     struct mono established;      /* start of the current session, else of the last one */
     struct mono lenient_until;    /* BGP_REFUSED_S after a session */
     struct mono takeover_until;   /* BGP_TAKEOVER_S after the start; unset after a session */
@@ -119,6 +122,13 @@ static inline void bgp_fsm_note_refusal(struct bgp_fsm *f, struct mono now, enum
         f->offer.has_heard_peer = false;
     else if (e == NULL && (may_guess || conn->is_plain))
         bgp_offer_on_close(&f->offer, now, conn->is_plain);
+}
+
+/* A router's close may never reach us, for example if its TTL is too low. So the wait for an OPEN
+ * is short, unless the previous connection suggests that the router is slow. */
+static inline void bgp_fsm_expect_open(struct bgp_fsm *f, int64_t seconds)
+{
+    f->open_wait_s = seconds < BGP_OPEN_HOLD_S ? (unsigned)seconds : BGP_OPEN_HOLD_S;
 }
 
 void bgp_fsm_got_open(struct bgp_fsm *f, struct mono now, enum bgp_side c,

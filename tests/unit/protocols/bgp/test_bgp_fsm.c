@@ -18,6 +18,7 @@
 #define UP CONFIRM "out:keepalive "
 #define LISTENING "start out:refused "
 #define IN_CONFIRM LISTENING "accept in:open "
+#define NO_OPEN OPEN_SENT "wait=11 connected "
 #define IN_UP IN_CONFIRM "in:keepalive "
 
 struct row {
@@ -99,8 +100,8 @@ static void test_table(void **state)
          "peer sent 0x0602 (administrative shutdown): maintenance"},
         {"notification in OpenConfirm", CONFIRM, "out:cease", "out:close Idle", NULL},
         {"notification in Established", UP, "out:cease", "out:down out:close Idle", NULL},
-        {"hold in OpenSent", OPEN_SENT "wait=239", "wait=1", "out:4/0 out:close Idle",
-         "no OPEN within 240 s"},
+        {"hold in OpenSent", OPEN_SENT "wait=9", "wait=1", "out:4/0 out:close Active",
+         "no OPEN within 10 s"},
         {"hold in OpenConfirm", CONFIRM, "stall=90 tick", "out:4/0 out:close Idle",
          "no message within the hold time of 90 s"},
         {"hold in Established", UP, "stall=90 tick", "out:down out:4/0 out:close Idle", NULL},
@@ -121,6 +122,28 @@ static void test_table(void **state)
         {"accepted while unreachable", "start unreachable", "accept", "refused-6/5", NULL},
         {"reset", UP, "reset", "out:down out:6/6 out:close dial Connect", NULL},
         {"reset in Idle", "", "reset", "", NULL},
+    };
+
+    (void)state;
+    check_rows(rows, ARRAY_SIZE(rows));
+}
+
+static void test_wait_for_open(void **state)
+{
+    static const struct row rows[] = {
+        {"no OPEN is followed by a dial", OPEN_SENT "wait=10", "wait=1", "dial Connect", NULL},
+        {"... which waits twice as long", NO_OPEN "wait=19", "wait=1", "out:4/0 out:close Active",
+         "no OPEN within 20 s"},
+        {"... and the router may still dial", NO_OPEN "wait=20", "accept", "in:open OpenSent",
+         NULL},
+        {"a slow router connects", NO_OPEN "wait=15", "out:open out:keepalive",
+         "out:keepalive OpenConfirm out:up Established", NULL},
+        {"... at the first attempt from then on",
+         NO_OPEN "wait=15 out:open out:keepalive reset connected", "wait=29", "", NULL},
+        {"a prompt OPEN shortens the wait again", NO_OPEN "out:open out:keepalive reset connected",
+         "wait=10", "out:4/0 out:close Active", "no OPEN within 10 s"},
+        {"the wait is limited", NO_OPEN "stall=200 out:open out:keepalive reset connected",
+         "stall=240 tick", "out:4/0 out:close Active", "no OPEN within 240 s"},
     };
 
     (void)state;
@@ -695,6 +718,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_table),
+        cmocka_unit_test(test_wait_for_open),
         cmocka_unit_test(test_collision_larger),
         cmocka_unit_test(test_collision_smaller),
         cmocka_unit_test(test_collision_same_id),
