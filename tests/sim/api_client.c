@@ -153,6 +153,8 @@ static void fail(struct call *c, int code, int64_t delay)
 
 static void hand_over(struct call *c, const struct chunk *k)
 {
+    if (c->is_lost) /* a process that was paused begins its backoff only now */
+        c->client->lost_at = clock_now();
     if (k->status != 0)
         c->handlers.head(c->arg, &(struct kube_response){k->status, -1, ""});
     if (k->body.len > 0 && !c->is_cancelled)
