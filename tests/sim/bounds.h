@@ -101,8 +101,7 @@
  *                   the last one stopped, and one is able.      behind. An allowed node is
  *   N2-unannounced  The same for PROMPT_NS, if none announced;  unnoticed. One is filtered, within
  *                   FIRST_NS while a proxy is disturbed.        AFTER_SPLIT_NS of a node's return.
- *                                                               All able nodes are filtered. An
- *                                                               unnoticed node could not report
+ *                                                               An unnoticed node could not report
  *                                                               that it lacks a listed interface.
  *   N3-moved        An address passes from node X to Y without  Unclear. X was the only healthy
  *                   a cause within CAUSE_NS: an edit of its     node, and Y returns. Y was away
@@ -162,7 +161,7 @@
  *   L2-dead-best    For DEAD_BEST_NS, a dead node has a better  None.
  *                   MED than all live nodes with a route.
  *   L3-stale        No node announces for STALE_NS, and one     Split, unclear, unnoticed.
- *                   that is not behind or filtered is able.
+ *                   that is not behind is able.
  *   L3-stuck        The same for STUCK_NS.                      Unclear.
  *   L4-*            CALM_NS after the last step and fault, an   The configuration is invalid. For
  *                   IP lacks a route or a single owner, or the  the hash: steady, shared or several
@@ -198,11 +197,12 @@ enum { WRITES_MAX = 150 };
 #define SILENCE_NS SECONDS(3) /* a node does not notice a shorter absence of its own */
 #define ROUTE_SKEW_NS MS(2)   /* the updates of two nodes take different times to the router */
 #define FAILOVER_NS MS(500)
-#define STEADY_ASK_NS SECONDS(1) /* added to the bounds of N2 while a node is unnoticed */
-#define JOIN_NS MS(500)          /* added to them while an allowed node starts */
-#define PROMPT_NS MS(1500)       /* less than --wait-for-proxy */
-#define FIRST_NS SECONDS(3)      /* --wait-for-proxy, and conflict detection */
-#define START_NS SECONDS(3)      /* a speaker waits 2 s for the other members */
+#define STEADY_ASK_NS SECONDS(1)  /* added to the bounds of N2 while a node is unnoticed */
+#define JOIN_NS MS(500)           /* added to them while an allowed node starts */
+#define SILENT_LINK_NS SECONDS(2) /* and without a majority, after `filter` or `gateway` */
+#define PROMPT_NS MS(1500)        /* less than --wait-for-proxy */
+#define FIRST_NS SECONDS(3)       /* --wait-for-proxy, and conflict detection */
+#define START_NS SECONDS(3)       /* a speaker waits 2 s for the other members */
 #define CAUSE_NS SECONDS(3)
 #define PROXY_NS SECONDS(10)     /* added to CAUSE_NS and UNFIT_NS while a proxy is disturbed */
 #define PROXY_SYNC_NS SECONDS(7) /* a new speaker waits that long after its proxy has started */

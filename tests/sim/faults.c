@@ -76,6 +76,14 @@ static void filter(const struct fault *f)
     judge_on_host(f->host);
 }
 
+/* The node hosts the default gateway. The client and the BGP router are other machines. */
+static void kill_gateway(const struct fault *f)
+{
+    network_host(HOST_ROUTER)->gateway_down += f->sign;
+    if (f->sign > 0)
+        stop(f);
+}
+
 /* `from` has the other nodes; without it, all. */
 static unsigned other_nodes(const struct fault *f)
 {
@@ -199,6 +207,7 @@ static const struct verb {
     {"stop", stop, false, false},
     {"unplug", unplug, true, true},
     {"filter", filter, true, true},
+    {"gateway", kill_gateway, true, true},
     {"cut", cut, true, true},
     {"close", close_port, true, true},
     {"partition", partition, true, true},

@@ -61,8 +61,9 @@ enum kind {
     PUBLISHED,
     BACKENDS,
     NODE_IPS,
+    ROUTER,
 };
-enum { KINDS = NODE_IPS + 1, UNDOS_MAX = 8, CHOICES_MAX = 100 };
+enum { KINDS = ROUTER + 1, UNDOS_MAX = 8, CHOICES_MAX = 100 };
 
 struct generator {
     struct script *script;
@@ -397,6 +398,7 @@ static const struct {
     [PUBLISHED] = {"published", 20},
     [BACKENDS] = {"backends", 30},
     [NODE_IPS] = {"host-ips", 10},
+    [ROUTER] = {"router", 10},
 };
 
 /* A step is used if both its kinds are. `undo` follows a few steps later. */
@@ -505,6 +507,7 @@ static const struct choice {
     {NODE_IPS, SERVICE, 1, .fn = lose_all_nodes},
     {NODE_IPS, POOL, 3, .pattern = "apply p5 <near=1|near=|manual=1|manual=>"},
     {NODE_IPS, DELETION, 1, .pattern = "delete p5", .undo = "apply p5"},
+    {ROUTER, LAYER_2, 4, .pattern = "gateway n$N how=<crash|freeze> for=<$D|20000|60000>"},
 };
 
 /* --- a history --- */

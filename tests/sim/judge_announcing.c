@@ -324,6 +324,15 @@ static bool may_await_link(const struct look *l)
            l->now < l->c->returned_at + AFTER_SPLIT_NS;
 }
 
+/* Without a majority, a node waits a little for a frame before it takes an IP. */
+static bool may_be_silent(const struct look *l)
+{
+    return l->protocol == LAYER2 &&
+           2 * __builtin_popcount(l->c->healthy) <= cluster_shape()->nodes &&
+           ((l->c->filtered & l->track->allowed) != 0 ||
+            network_host(HOST_ROUTER)->gateway_down > 0);
+}
+
 /* Only a node itself can report that it lacks an interface that an edit has listed. */
 static bool may_be_elected_unheard(const struct look *l)
 {
@@ -385,8 +394,7 @@ static void check_gap(const struct look *l)
     unsigned able = able_nodes(l);
     bool is_excused = l->is_split || l->is_unclear || (l->c->behind & l->c->running) != 0 ||
                       ((l->c->unnoticed | l->late) & t->allowed) != 0 || may_await_link(l) ||
-                      may_be_elected_unheard(l) ||
-                      (l->protocol == LAYER2 && able != 0 && (able & ~l->c->filtered) == 0);
+                      may_be_elected_unheard(l);
     int64_t first_ns = l->c->bad_proxies != 0 ? FIRST_NS : PROMPT_NS;
     int64_t ask_ns =
         l->protocol == LAYER2 && l->record->is_steady && l->c->unnoticed != 0 ? STEADY_ASK_NS : 0;
@@ -399,6 +407,7 @@ static void check_gap(const struct look *l)
         is_excused || ((l->c->unnoticed & t->former) != 0 &&
                        (l->c->bad_proxies != 0 || l->record->unclear_until >= t->former_at));
     ask_ns += (l->c->starting & t->allowed) != 0 ? JOIN_NS : 0;
+    ask_ns += may_be_silent(l) ? SILENT_LINK_NS : 0;
     t->patience = t->present != 0 ? ask_ns : later_of(t->patience, ask_ns);
     if (t->present == 0 && t->able != 0 && !is_excused &&
         l->now - t->gap_since > (t->is_failover ? FAILOVER_NS : first_ns) + t->patience)

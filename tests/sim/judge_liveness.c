@@ -141,7 +141,7 @@ static void check_gap(const struct circumstances *c, const struct address *a,
                       const struct served *s, enum protocol p)
 {
     struct watched *w = &state.all[a->index];
-    unsigned informed = s->able[p] & ~c->behind & ~(p == BGP ? router_late_nodes() : c->filtered);
+    unsigned informed = s->able[p] & ~c->behind & ~(p == BGP ? router_late_nodes() : 0);
     int64_t now = clock_now();
 
     if ((a->nodes[p] & c->attached) != 0 || informed == 0 || s->is_unclear)

@@ -233,6 +233,8 @@ static void deliver(int host, const struct frame *f, struct ip target)
 {
     if (target.family == IP_NONE)
         accept_syn(host, f);
+    else if (host == HOST_ROUTER && network_host(host)->gateway_down > 0)
+        return;
     else if (ip_eq(target, network_address(host, target.family)) ||
              ip_eq(target, host_in_prefix(host, 0)))
         answer_for_host(host, f, target);
@@ -302,6 +304,11 @@ int packet_open_classic(uint32_t ifindex, uint16_t ethertype, const struct sock_
 {
     (void)program;
     return packet_open(ifindex, ethertype, NULL);
+}
+
+int packet_open_tap(uint32_t ifindex, uint16_t ethertype, const struct sock_fprog *program)
+{
+    return packet_open_classic(ifindex, ethertype, program);
 }
 
 int packet_open_ip(uint32_t ifindex, const struct sock_fprog *program)
@@ -407,6 +414,20 @@ static void write_arp_request(struct request *r, struct ip ip)
     r->len = ARP_FRAME_LEN;
 }
 
+/* A node that waits for any frame also gets the request, or else it would hold back its reply. */
+static void tell_listeners(const struct socket *responder, const struct request *r)
+{
+    const struct host *h = network_host(responder->host);
+
+    if (!network_is_attached(responder->host) ||
+        (h->frames_lost == h->services_lost && network_host(HOST_ROUTER)->gateway_down == 0))
+        return;
+    for (struct socket *s = NULL; (s = socket_next(responder->host, s)) != NULL;) {
+        if (is_on_lan(s) && s->filter == NULL && s->ethertype == responder->ethertype)
+            socket_put_frame(s, r->bytes, r->len);
+    }
+}
+
 static void ask(struct socket *s, const struct address *a)
 {
     struct request *r = &client.requests[a->index];
@@ -415,6 +436,7 @@ static void ask(struct socket *s, const struct address *a)
         write_arp_request(r, a->ip);
     else if (r->len == 0)
         write_solicit(r, a->ip);
+    tell_listeners(s, r);
     socket_put_frame(s, r->bytes, r->len);
 }
 

@@ -53,7 +53,7 @@ sim = executable('sim',
 # A history takes twenty times as long with sanitizers.
 test('sim/addresses', sim, args: ['--count', sanitized ? '4' : '40', '--checks', 'A'], suite: 'sim', timeout: 300)
 test('sim/all_rules', sim, args: ['--seed', '101', '--count', sanitized ? '4' : '50',
-  '--kinds', '-pair,large,uneven,separate,freeze,reboot,minutes,single,calm,forwarding,unforwarded,published,backends,host-ips'],
+  '--kinds', '-pair,large,uneven,separate,freeze,reboot,minutes,single,calm,forwarding,unforwarded,published,backends,host-ips,router'],
   suite: 'sim', timeout: 300)
 test('sim/same_twice', sim, args: ['--seed', '35', '--count', sanitized ? '1' : '6', '--checks', 'process', '--twice'], suite: 'sim',
   timeout: 300)

@@ -36,6 +36,7 @@ struct host {
     int frames_lost;      /* ARP and NDP frames and probes are lost; IP packets pass */
     int services_lost;    /* of those faults, the ones that hit only frames for Service IPs */
     int syns_lost;        /* its proxy accepts no connection */
+    int gateway_down;     /* of the router: it answers no ARP request or Neighbor Solicitation */
     int cut_to[HOSTS];    /* IP packets are lost; ARP and NDP pass */
     int closed_to[HOSTS]; /* datagrams to HEARTBEAT_PORT are lost */
     int loss_percent;     /* of IP packets to and from other nodes */

@@ -13,6 +13,7 @@
 #define POLL_GAP_NS (200 * NS_PER_MS) /* between any two of those checks */
 #define BATCH_NS (2 * NS_PER_MS)      /* lets the other nodes empty their sockets */
 #define SWEEP_NS (50 * NS_PER_US)     /* for each check, between two looks at all of them */
+#define SILENT_NS (1500 * NS_PER_MS)  /* the longest wait for a link that receives nothing */
 
 enum { BATCH = 64, REPLIES_MAX = 4 };
 
@@ -38,6 +39,7 @@ struct check {
     struct mono polled;
     struct mono link_test; /* since when the link has to receive a frame; unset: it does not */
     bool was_silent;       /* it had received none at the end of the previous check */
+    bool has_claimed;      /* a gratuitous round was let through */
     struct reply *replies; /* owned; they wait for the result */
     bool holds_replies;    /* nothing has shown yet that the link works */
     bool holds_round;
@@ -401,6 +403,7 @@ bool guard_holds_round(struct guard *g, struct ip ip, struct mono now)
         return false;
     c = check_get(g, ip);
     c->holds_round = awaits_check(g, c, now);
+    c->has_claimed = c->has_claimed || !c->holds_round;
     return c->holds_round;
 }
 
@@ -518,8 +521,16 @@ static void check_others_of(struct guard *g, const uint8_t owner[MAC_LEN], struc
     }
 }
 
-/* A check proves nothing if the link receives nothing, and then no client can reach this node
- * either. It is repeated when the first frame arrives. */
+/* A silent link may be broken, or the gateway may have failed together with the owner. Nothing
+ * tells these apart, so the node takes the IP and sends one round. A live owner undoes that round
+ * with its defense. Further rounds wait until a frame arrives. */
+static bool claims_blindly(const struct guard *g, const struct check *c, struct mono now)
+{
+    return c->rule != NULL && !c->has_claimed && lacks_peers(g) &&
+           mono_sub(now, c->link_test) >= SILENT_NS;
+}
+
+/* A check proves nothing if the link receives nothing. It is repeated when a frame arrives. */
 static bool repeats_check(struct guard *g, struct check *c, struct mono now)
 {
     bool was_silent = c->was_silent;
@@ -530,7 +541,7 @@ static bool repeats_check(struct guard *g, struct check *c, struct mono now)
         owner_listen(g->l2, c->ip, rule_of(g, c));
     else
         c->link_test = (struct mono){0};
-    if (!c->was_silent && !was_silent)
+    if (c->was_silent ? claims_blindly(g, c, now) : !was_silent)
         return false;
     check_start(g, c, c->was_silent ? PATIENCE_MEDIUM : PATIENCE_SHORT, now);
     return true;
@@ -568,7 +579,7 @@ static bool ask(struct guard *g, struct check *c, struct mono now)
 
     if (tag.rank == RANK_CONNECTED_HAS)
         tag.rank = RANK_ISOLATED_WANTS; /* it only watches, so every node should answer */
-    /* While the link is silent, one request to the gateway replaces the questions for all IPs. */
+    /* While the link is silent, one request to any host replaces the questions for all IPs. */
     if (!c->was_silent && !owner_ask(g->l2, c->ip, rule_of(g, c), tag, now))
         return false;
     if (mono_is_set(c->link_test))

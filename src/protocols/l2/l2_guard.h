@@ -6,6 +6,7 @@
  *   - It begins to announce an IP only if no other node answers for it.
  *   - It checks again before each gratuitous round, and before its first reply. Its link may have
  *     been blocked during the earlier check.
+ *   - While its link receives nothing, it begins late, and sends only one gratuitous round.
  *   - It checks when it sees a request or another node's claim, and stops if a node answers.
  *   - It does not answer the question of a node that outranks it. So one of two owners remains.
  */

@@ -60,6 +60,7 @@ struct l2_interface {
     struct owner_socket *listeners[2];     /* for requests; opened when the link is silent */
     struct mono heard[2];                  /* the last frame on one of those, by family */
     struct mono tested;                    /* the last search for a gateway by owner_test_link */
+    unsigned tests;                        /* how many there were */
     enum ip_family gateway_family;         /* of the one that it has asked; IP_NONE: none */
 };
 
@@ -193,7 +194,8 @@ bool guard_is_watching(const struct guard *g, struct ip ip);
 /* Returns false if the question has to wait for --gratuitous-arp-rate. */
 bool owner_ask(struct l2 *l2, struct ip ip, const struct rule *rule, struct owner_tag tag,
                struct mono now);
-/* Asks the gateway on each link of the IP that has received nothing since that time. */
+/* Asks the gateway or a neighbor on each link of the IP that has received nothing since that time.
+ */
 void owner_test_link(struct l2 *l2, struct ip ip, const struct rule *rule, struct mono since,
                      struct mono now);
 /* From now on, the requests of other hosts also show that the links of the IP receive frames. */

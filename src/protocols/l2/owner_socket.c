@@ -13,11 +13,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TEST_GAP_NS (30 * NS_PER_MS) /* between two requests to a gateway */
+#define TEST_GAP_NS (30 * NS_PER_MS) /* between two requests that test a link */
+#define GATEWAY_NS (70 * NS_PER_MS)  /* after that much silence, neighbors are asked as well */
 #define HURRY_NS (5 * NS_PER_SEC)    /* after that much silence, the next gap applies */
 #define SLOW_TEST_GAP_NS (1 * NS_PER_SEC)
 
 enum { READ_BATCH = 64 }; /* frames per callback */
+enum { NEIGHBOURS_MAX = 32 };
 
 struct owner_socket {
     struct l2 *l2;
@@ -57,8 +59,9 @@ static int open_fd(uint32_t ifindex, enum ip_family family, bool is_listener)
                                               : (struct sock_fprog){ARRAY_SIZE(replies), replies};
     const struct sock_fprog ndp = {ARRAY_SIZE(nd), nd};
 
-    return family == IP_V4 ? packet_open_classic(ifindex, ETH_P_ARP, &arp)
-                           : packet_open_classic(ifindex, ETH_P_IPV6, &ndp);
+    /* An owner's answer also counts if a filter of this node drops it. */
+    return family == IP_V4 ? packet_open_tap(ifindex, ETH_P_ARP, &arp)
+                           : packet_open_tap(ifindex, ETH_P_IPV6, &ndp);
 }
 
 static bool is_own(const struct l2 *l2, const uint8_t mac[ETH_ALEN])
@@ -241,13 +244,13 @@ bool owner_ask(struct l2 *l2, struct ip ip, const struct rule *rule, struct owne
 /* --- whether the link receives frames --- */
 
 /* Sends an ordinary request if it can, because some routers ignore ARP probes. */
-static bool ask_by_arp(struct l2_interface *i, const struct route_reply *route, struct mono now)
+static bool ask_by_arp(struct l2_interface *i, struct ip host, struct ip source, struct mono now)
 {
-    struct arp_packet p = {.op = ARP_REQUEST, .sender_ip = ip_v4(0), .target_ip = route->gateway};
+    struct arp_packet p = {.op = ARP_REQUEST, .sender_ip = ip_v4(0), .target_ip = host};
     uint8_t frame[ARP_FRAME_LEN];
 
-    if (route->source.family == IP_V4 && l2_interface_has_subnet(i, route->source))
-        p.sender_ip = route->source;
+    if (source.family == IP_V4 && l2_interface_has_subnet(i, source))
+        p.sender_ip = source;
     memset(p.eth_to, 0xff, MAC_LEN);
     memcpy(p.eth_from, i->iface.mac, MAC_LEN);
     memcpy(p.sender_mac, i->iface.mac, MAC_LEN);
@@ -256,21 +259,52 @@ static bool ask_by_arp(struct l2_interface *i, const struct route_reply *route, 
     return owner_socket_send(i, IP_V4, frame, sizeof(frame));
 }
 
+static bool ask_host(struct l2_interface *i, struct ip host, struct ip source, struct mono now)
+{
+    if (host.family == IP_V4)
+        return ask_by_arp(i, host, source, now);
+    ask_on(i, host, (struct owner_tag){0}, now);
+    return true;
+}
+
 static bool ask_gateway(struct l2_interface *i, enum ip_family family, struct mono now)
 {
     const struct route_reply route = route_to(i->l2, routes_far_address(family), i->iface.ifindex);
 
-    if (route.ifindex != i->iface.ifindex || route.gateway.family != family ||
-        !l2_interface_serves(i, family))
-        return false;
-    if (family == IP_V4)
-        return ask_by_arp(i, &route, now);
-    ask_on(i, route.gateway, (struct owner_tag){0}, now);
-    return true;
+    return route.ifindex == i->iface.ifindex && route.gateway.family == family &&
+           l2_interface_serves(i, family) && ask_host(i, route.gateway, route.source, now);
 }
 
-/* IPv6 frames arrive through a tap, also if a filter of the node drops all frames, including ARP.
- */
+struct neighbours {
+    struct ip ips[NEIGHBOURS_MAX];
+    size_t count;
+};
+
+static void add_neighbour(void *arg, struct ip ip, uint32_t age)
+{
+    struct neighbours *n = arg;
+
+    (void)age;
+    if (n->count < NEIGHBOURS_MAX)
+        n->ips[n->count++] = ip;
+}
+
+/* Takes the hosts of the kernel's neighbor table in turn. On a bridge, they may be guests. */
+static bool ask_neighbour(struct l2_interface *i, enum ip_family family, struct mono now)
+{
+    struct neighbours n = {0};
+    struct ip host;
+
+    if (i->gateway_family == IP_NONE || i->iface.bridge)
+        return false;
+    routes_each_neighbour(l2_routes(i->l2), i->iface.ifindex, family, add_neighbour, &n);
+    if (n.count == 0)
+        return false;
+    host = n.ips[i->tests / 2 % n.count];
+    return ask_host(i, host, route_to(i->l2, host, i->iface.ifindex).source, now);
+}
+
+/* A link may pass IPv6 and drop ARP. */
 static bool has_heard(const struct l2_interface *i, struct ip ip, struct mono since)
 {
     return !mono_before(i->heard[0], since) ||
@@ -281,7 +315,8 @@ void owner_test_link(struct l2 *l2, struct ip ip, const struct rule *rule, struc
                      struct mono now)
 {
     const struct target t = {.ip = ip, .rule = rule};
-    const int64_t gap_ns = mono_sub(now, since) < HURRY_NS ? TEST_GAP_NS : SLOW_TEST_GAP_NS;
+    const int64_t silent_ns = mono_sub(now, since);
+    const int64_t gap_ns = silent_ns < HURRY_NS ? TEST_GAP_NS : SLOW_TEST_GAP_NS;
     enum fit best = best_fit(l2, &t);
 
     MAP_EACH (&l2->interfaces, e) {
@@ -291,6 +326,9 @@ void owner_test_link(struct l2 *l2, struct ip ip, const struct rule *rule, struc
             mono_sub(now, i->tested) < gap_ns + 2 * l2->arp_gap_ns)
             continue;
         i->tested = now;
+        if (i->tests++ % 2 == 0 && silent_ns >= GATEWAY_NS && silent_ns < HURRY_NS &&
+            ask_neighbour(i, ip.family, now))
+            continue;
         /* A bridge without an uplink disturbs no other node, and its guests are waiting. */
         i->gateway_family = !i->iface.carrier            ? IP_NONE
                             : ask_gateway(i, IP_V4, now) ? IP_V4

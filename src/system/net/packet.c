@@ -22,9 +22,8 @@ static bool needs_tap(uint32_t ifindex, uint16_t ethertype)
     return ifindex != 0 && (ethertype == ETH_P_IP || ethertype == ETH_P_IPV6);
 }
 
-int packet_listen(int fd, uint32_t ifindex, uint16_t ethertype)
+static int bind_to(int fd, uint32_t ifindex, uint16_t ethertype, bool is_tap)
 {
-    const bool is_tap = needs_tap(ifindex, ethertype);
     const struct sockaddr_ll at = {
         .sll_family = AF_PACKET,
         .sll_protocol = htons(is_tap ? ETH_P_ALL : ethertype),
@@ -37,6 +36,11 @@ int packet_listen(int fd, uint32_t ifindex, uint16_t ethertype)
     return bind(fd, (const struct sockaddr *)&at, sizeof(at)) < 0 ? -errno : 0;
 }
 
+int packet_listen(int fd, uint32_t ifindex, uint16_t ethertype)
+{
+    return bind_to(fd, ifindex, ethertype, needs_tap(ifindex, ethertype));
+}
+
 /* With protocol 0 the socket receives nothing before bind sets one. */
 static int packet_socket(int type)
 {
@@ -46,7 +50,7 @@ static int packet_socket(int type)
 }
 
 /* A tap gets all EtherTypes, and also the frames of the VLANs above its interface. */
-static int attach(int fd, uint32_t ifindex, uint16_t ethertype, const struct sock_fprog *program)
+static int attach(int fd, uint16_t ethertype, bool is_tap, const struct sock_fprog *program)
 {
     const struct sock_filter of_tap[] = {
         FILTER_DROP_VLANS,
@@ -54,7 +58,7 @@ static int attach(int fd, uint32_t ifindex, uint16_t ethertype, const struct soc
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ethertype, 1, 0),
         BPF_STMT(BPF_RET | BPF_K, 0),
     };
-    const size_t added = needs_tap(ifindex, ethertype) ? ARRAY_SIZE(of_tap) : 0;
+    const size_t added = is_tap ? ARRAY_SIZE(of_tap) : 0;
     CLEANUP(xfreep) struct sock_filter *code = xcalloc(added + program->len, sizeof(*code));
     const struct sock_fprog whole = {(unsigned short)(added + program->len), code};
 
@@ -63,7 +67,7 @@ static int attach(int fd, uint32_t ifindex, uint16_t ethertype, const struct soc
     return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &whole, sizeof(whole)) < 0 ? -errno : 0;
 }
 
-static int open_classic(int type, uint32_t ifindex, uint16_t ethertype,
+static int open_classic(int type, uint32_t ifindex, uint16_t ethertype, bool is_tap,
                         const struct sock_fprog *program)
 {
     CLEANUP(fd_closep) int fd = packet_socket(type);
@@ -71,9 +75,9 @@ static int open_classic(int type, uint32_t ifindex, uint16_t ethertype,
 
     if (fd < 0)
         return fd;
-    r = attach(fd, ifindex, ethertype, program);
+    r = attach(fd, ethertype, is_tap, program);
     if (r >= 0)
-        r = packet_listen(fd, ifindex, ethertype);
+        r = bind_to(fd, ifindex, ethertype, is_tap);
     if (r < 0)
         return r;
     return fd_hand_over(&fd);
@@ -81,17 +85,22 @@ static int open_classic(int type, uint32_t ifindex, uint16_t ethertype,
 
 int packet_open_classic(uint32_t ifindex, uint16_t ethertype, const struct sock_fprog *program)
 {
-    return open_classic(SOCK_RAW, ifindex, ethertype, program);
+    return open_classic(SOCK_RAW, ifindex, ethertype, needs_tap(ifindex, ethertype), program);
+}
+
+int packet_open_tap(uint32_t ifindex, uint16_t ethertype, const struct sock_fprog *program)
+{
+    return open_classic(SOCK_RAW, ifindex, ethertype, true, program);
 }
 
 int packet_open_ip(uint32_t ifindex, const struct sock_fprog *program)
 {
-    return open_classic(SOCK_DGRAM, ifindex, ETH_P_IP, program);
+    return open_classic(SOCK_DGRAM, ifindex, ETH_P_IP, needs_tap(ifindex, ETH_P_IP), program);
 }
 
 int packet_open_all(uint16_t ethertype, const struct sock_fprog *program)
 {
-    return open_classic(SOCK_DGRAM, 0, ethertype, program);
+    return open_classic(SOCK_DGRAM, 0, ethertype, false, program);
 }
 
 int packet_open(uint32_t ifindex, uint16_t ethertype, struct addr_filter *filter)

@@ -29,6 +29,10 @@ void packet_close(int fd, struct addr_filter *filter);                     /* ac
 NODISCARD int packet_open_classic(uint32_t ifindex, uint16_t ethertype,
                                   const struct sock_fprog *program);
 
+/* As packet_open_classic. Frames of any EtherType arrive before tc and nftables can drop them. */
+NODISCARD int packet_open_tap(uint32_t ifindex, uint16_t ethertype,
+                              const struct sock_fprog *program);
+
 /* As packet_open_classic, for IPv4 packets without their link-layer header. */
 NODISCARD int packet_open_ip(uint32_t ifindex, const struct sock_fprog *program);
 

@@ -222,17 +222,30 @@ static void an_answer_on_another_link_delays_no_failover(void **state)
     assert_true(fake_responders.rounds > 0);
 }
 
-static void takes_nothing_while_the_link_receives_nothing(void **state)
+static void takes_nothing_during_a_short_silence(void **state)
 {
     begin(state, STANDING_NO_MAJORITY, 0);
     fake_gateway_put(vip(GATEWAY));
-    pass(6000);
+    pass(1400);
+    b.answers_on = LAN;
+    pass(3000);
+    assert_int_equal(fake_responders.rounds, 0);
+    assert_non_null(l2_taken_by(b.l2, vip(0)));
+}
+
+static void sends_one_round_while_the_link_receives_nothing(void **state)
+{
+    begin(state, STANDING_NO_MAJORITY, 0);
+    fake_gateway_put(vip(GATEWAY));
+    pass(1800);
+    assert_int_equal(fake_responders.rounds, 1);
+    pass(4200);
     b.questions = b.late_replies = 0;
     pass(20000);
     assert_in_range(b.questions + b.late_replies, 15, 20); /* requests to the gateway */
     b.answers_on = LAN;
     pass(3000);
-    assert_int_equal(fake_responders.rounds, 0);
+    assert_int_equal(fake_responders.rounds, 1);
     assert_non_null(l2_taken_by(b.l2, vip(0)));
 }
 
@@ -240,10 +253,11 @@ static void tests_the_link_also_when_it_is_just_back(void **state)
 {
     begin(state, STANDING_JUST_BACK, 0);
     fake_gateway_put(vip(GATEWAY));
-    pass(1000);
-    b.standing = STANDING_NO_MAJORITY;
-    pass(2000);
+    pass(3000);
     assert_int_equal(fake_responders.rounds, 0);
+    b.standing = STANDING_NO_MAJORITY;
+    pass(3000);
+    assert_int_equal(fake_responders.rounds, 1);
 }
 
 static void a_gateway_that_answers_delays_no_failover(void **state)
@@ -275,9 +289,49 @@ static void a_dead_gateway_prevents_no_failover(void **state)
     begin(state, STANDING_NO_MAJORITY, 0);
     fake_gateway_put(vip(GATEWAY));
     pass(8000);
-    assert_int_equal(fake_responders.rounds, 0);
+    assert_int_equal(fake_responders.rounds, 1);
     client_asks(vip(GATEWAY));
     pass(250);
+    assert_int_equal(fake_responders.rounds, 2);
+}
+
+static void each_ip_gets_its_round_on_a_silent_link_with_a_limit(void **state)
+{
+    begin(state, STANDING_ISOLATED, 10);
+    fake_gateway_put(vip(GATEWAY));
+    b.wanted = 20;
+    pass(30000);
+    assert_int_equal(l2_count(b.l2), 20);
+    assert_int_equal(fake_responders.rounds, 20);
+}
+
+/* The only live host is the last one in the table. */
+static void begin_with_neighbours(void **state)
+{
+    begin(state, STANDING_NO_MAJORITY, 0);
+    fake_gateway_put(vip(GATEWAY + 1));
+    fake_neighbours_set(vip(GATEWAY - 2), 3);
+    b.answers_on = LAN;
+    b.is_only_gateway = true;
+}
+
+static void a_neighbour_that_answers_ends_the_wait(void **state)
+{
+    begin_with_neighbours(state);
+    pass(900);
+    assert_int_equal(fake_responders.rounds, 1);
+    pass(5000);
+    assert_int_equal(fake_responders.rounds, 5);
+}
+
+static void on_a_bridge_a_neighbour_may_be_a_guest(void **state)
+{
+    begin_with_neighbours(state);
+    fake_interface("eth0")->bridge = true;
+    fake_interfaces_changed();
+    pass(1400);
+    assert_int_equal(fake_responders.rounds, 0);
+    pass(5000);
     assert_int_equal(fake_responders.rounds, 1);
 }
 
@@ -287,9 +341,9 @@ static void on_a_bridge_only_a_request_for_the_ip_shows_the_link(void **state)
     fake_gateway_put(vip(GATEWAY));
     fake_interface("eth0")->bridge = true;
     fake_interfaces_changed();
-    pass(1000);
+    pass(500);
     client_asks(vip(GATEWAY));
-    pass(1000);
+    pass(500);
     assert_int_equal(fake_responders.rounds, 0);
     client_asks(vip(0));
     pass(250);
@@ -537,7 +591,11 @@ int main(void)
         cmocka_unit_test_teardown(majority_asks_nothing_and_follows_up, end),
         BOTH_FAMILIES(takes_ips_only_when_their_owner_stops),
         BOTH_FAMILIES(an_answer_on_another_link_delays_no_failover),
-        BOTH_FAMILIES(takes_nothing_while_the_link_receives_nothing),
+        BOTH_FAMILIES(takes_nothing_during_a_short_silence),
+        BOTH_FAMILIES(sends_one_round_while_the_link_receives_nothing),
+        BOTH_FAMILIES(each_ip_gets_its_round_on_a_silent_link_with_a_limit),
+        BOTH_FAMILIES(a_neighbour_that_answers_ends_the_wait),
+        BOTH_FAMILIES(on_a_bridge_a_neighbour_may_be_a_guest),
         BOTH_FAMILIES(tests_the_link_also_when_it_is_just_back),
         BOTH_FAMILIES(a_gateway_that_answers_delays_no_failover),
         BOTH_FAMILIES(a_dead_gateway_prevents_no_failover),

@@ -36,6 +36,8 @@ static struct {
     uint32_t gateway_ifindex;
     struct ip unresolved;
     unsigned unresolved_count;
+    struct ip neighbour;
+    unsigned neighbour_count;
 } host;
 
 void fake_interfaces_reset(void)
@@ -237,10 +239,20 @@ void routes_each_unresolved(struct routes *r, uint32_t ifindex, neighbour_fn fn,
         fn(arg, host.unresolved, 0);
 }
 
+void fake_neighbours_set(struct ip first, unsigned count)
+{
+    host.neighbour = first;
+    host.neighbour_count = count;
+}
+
 void routes_each_neighbour(struct routes *r, uint32_t ifindex, enum ip_family family,
                            neighbour_fn fn, void *arg)
 {
-    (void)r, (void)ifindex, (void)family, (void)fn, (void)arg; /* the table is empty */
+    struct ip ip = host.neighbour;
+
+    (void)r, (void)ifindex;
+    for (unsigned i = 0; ip.family == family && i < host.neighbour_count; i++, ip.lo++)
+        fn(arg, ip, 0);
 }
 
 void routes_each_gateway(enum ip_family family, gateway_fn fn, void *arg)

@@ -22,4 +22,5 @@ void fake_default_route_put(struct ip gateway, uint32_t ifindex);
 /* Removes the routes to the networks of that interface, and reports it; 0: all are back. */
 void fake_route_del(uint32_t ifindex);
 
-void fake_unresolved_set(struct ip ip, unsigned count); /* so often, on every interface */
+void fake_neighbours_set(struct ip first, unsigned count); /* consecutive, on every interface */
+void fake_unresolved_set(struct ip ip, unsigned count);    /* so often, on every interface */

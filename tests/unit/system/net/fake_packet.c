@@ -72,6 +72,11 @@ int packet_open_all(uint16_t ethertype, const struct sock_fprog *program)
     return ethertype == ETH_P_ALL ? -EOPNOTSUPP : packet_open_classic(0, ethertype, program);
 }
 
+int packet_open_tap(uint32_t ifindex, uint16_t ethertype, const struct sock_fprog *program)
+{
+    return packet_open_classic(ifindex, ethertype, program);
+}
+
 int packet_recv(int fd, uint8_t frame[PACKET_FRAME_MAX])
 {
     ssize_t n = recv(fd, frame, PACKET_FRAME_MAX, 0);
