@@ -268,11 +268,17 @@ int nft_change_table(struct mnl_socket *nl, const char *table, uint8_t family, n
     return netlink_exchange(nl, &b.w, NULL, NULL);
 }
 
+int nft_replace_owned_table(struct mnl_socket *nl, const char *table, uint8_t family,
+                            nft_fill_fn fill, const void *arg)
+{
+    return nft_change_table(nl, table, family, fill_replacement,
+                            &(struct replacement){NFT_TABLE_F_OWNER, fill, arg});
+}
+
 int nft_replace_table(struct mnl_socket *nl, const char *table, uint8_t family, nft_fill_fn fill,
                       const void *arg)
 {
-    const struct replacement how = {NFT_TABLE_F_OWNER, fill, arg};
-    const int r = nft_change_table(nl, table, family, fill_replacement, &how);
+    const int r = nft_replace_owned_table(nl, table, family, fill, arg);
 
     if (r != -EINVAL && r != -EOPNOTSUPP)
         return r;

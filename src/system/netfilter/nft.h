@@ -85,6 +85,10 @@ typedef void (*nft_fill_fn)(struct nft_batch *b, const void *arg);
 int nft_replace_table(struct mnl_socket *nl, const char *table, uint8_t family, nft_fill_fn fill,
                       const void *arg);
 
+/* Like nft_replace_table, but it fails before Linux 5.12. */
+int nft_replace_owned_table(struct mnl_socket *nl, const char *table, uint8_t family,
+                            nft_fill_fn fill, const void *arg);
+
 /* Like nft_replace_table, but the table has no owner, so it outlives the process. */
 int nft_replace_unowned_table(struct mnl_socket *nl, const char *table, uint8_t family,
                               nft_fill_fn fill, const void *arg);

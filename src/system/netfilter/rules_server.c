@@ -6,6 +6,7 @@
 #include "netfilter/conntrack.h"
 #include "netfilter/flow_groups.h"
 #include "netfilter/handover_table.h"
+#include "netfilter/nat_anchor.h"
 #include "netfilter/nft.h"
 #include "netfilter/node_proxy.h"
 #include "netfilter/shadow_kernel.h"
@@ -32,6 +33,7 @@ struct rules_server {
     bool has_proxy;               /* RULES_COUNT: kube-proxy's rules were seen */
     struct held_memory held;      /* RULES_CLOSED */
     int packet_fd;                /* RULES_RELAY */
+    struct nat_anchor anchor;     /* RULES_RELAY */
     struct wr last_dnat;          /* RULES_DNAT: the request whose rules are in the kernel */
     struct return_routes *routes; /* RULES_RETURN; NULL before the first request */
 };
@@ -114,6 +116,8 @@ static int run_round(struct rules_server *s, struct rd request, struct wr *reply
     r = open_netlink(s);
     if (r == 0)
         r = relay_round_run(s->nl, round, s->packet_fd);
+    if (r == 0 && round->writes && round->has_table)
+        nat_anchor_hold(&s->anchor, s->nl, s->options->owner, t->family);
     relay_reply_write(reply, round);
     ip_list_done(&round->moved);
     wr_done(&round->opened);
