@@ -49,6 +49,8 @@ EVENTS = {"ifupdown": Event("`reboot`, with ifupdown", "ifupdown"),
           "ifupdown-drain": Event("`kubectl drain` and `reboot`, with ifupdown", "ifupdown", drains=True),
           "dhcp": Event("`reboot`, with DHCP from systemd-networkd", "networkd-dhcp"),
           "dhcp-drain": Event("`kubectl drain` and `reboot`, with DHCP from systemd-networkd", "networkd-dhcp", drains=True),
+          "static": Event("`reboot`, with a static address from systemd-networkd", "networkd-static"),
+          "static-drain": Event("`kubectl drain` and `reboot`, with such a static address", "networkd-static", drains=True),
           "power": Event("power loss", "ifupdown", reboots=False)}
 
 

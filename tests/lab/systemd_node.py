@@ -7,7 +7,7 @@
 
 The node has Debian's containerd, runc and units, and the cgroup driver systemd. systemd-nspawn gives it its own PID, mount, UTS, IPC and
 cgroup namespaces, its own /dev and /run, and a read-only /sys and /proc/sys. A reboot only ends its PID namespace.
-It has no privileged Pod.
+It has no privileged Pod. nftables.service is enabled, so a shutdown begins with `nft flush ruleset`.
 """
 import contextlib
 import json
@@ -28,6 +28,9 @@ PACKAGES = "systemd,systemd-sysv,dbus,containerd,runc,nftables,iproute2,ifupdown
 NETWORKS = {  # unit, file, content
     "networkd-dhcp": ("systemd-networkd", "etc/systemd/network/eth0.network",
                       "[Match]\nName=eth0\n[Network]\nIPv6AcceptRA=no\nDHCP=ipv4\n"),
+    # Unlike the other two, this address outlasts the shutdown.
+    "networkd-static": ("systemd-networkd", "etc/systemd/network/eth0.network",
+                        f"[Match]\nName=eth0\n[Network]\nIPv6AcceptRA=no\nAddress={ADDRESSES[NODE]}/24\nGateway={PLANE}\n"),
     "ifupdown": ("networking", "etc/network/interfaces",
                  f"auto eth0\niface eth0 inet static\n address {ADDRESSES[NODE]}/24\n gateway {PLANE}\n")}
 KUBELET = f"/kube kubelet --config=/node/kubelet.json --kubeconfig=/node/kubelet.kubeconfig --node-ip={ADDRESSES[NODE]}"
@@ -143,8 +146,8 @@ class SystemdLab(kubelets.Lab):
             mkdir -p /run/systemd; mount -t tmpfs tmpfs /run/systemd
             mount -t overlay -o lowerdir={self.root},upperdir=disk,workdir=work overlay root
             systemctl -q --root=root disable systemd-networkd networking
-            systemctl -q --root=root enable pod-routes {manager} containerd kubelet
-            systemctl -q --root=root mask apt-daily.timer apt-daily-upgrade.timer e2scrub_reap fstrim.timer console-getty nftables \\
+            systemctl -q --root=root enable pod-routes {manager} containerd kubelet nftables
+            systemctl -q --root=root mask apt-daily.timer apt-daily-upgrade.timer e2scrub_reap fstrim.timer console-getty \\
                 dev-hugepages.mount sys-fs-fuse-connections.mount
             exec "$@" """
         binds = {self.home: "/node", self.home / "log": "/var/log"}
