@@ -30,7 +30,8 @@ foreach file : ['announce/node', 'bfd/fake_bfd_socket', 'bgp/bgp_fsm_script', 'b
     'l2/fake_responders', 'gossip/gossip_sim', 'heartbeat/heartbeat_sim', 'net/fake_addr_filter', 'net/fake_clock',
     'net/fake_interfaces', 'net/fake_packet', 'net/fake_privileges', 'netfilter/fake_return_path', 'net/fake_tcp', 'peering/bench',
     'netfilter/conntrack_lab',
-    'peering/bgp_stage', 'peering/fake_ra_socket', 'probe/fake_hosts', 'speaker/bench', 'speaker/owner_sim', 'speaker/router']
+    'peering/bgp_stage', 'peering/fake_ra_socket', 'probe/fake_hosts', 'membership/fake_kernel_probes',
+    'speaker/bench', 'speaker/owner_sim', 'speaker/router']
   path = folder_of[file.split('/')[0]] / file.split('/')[1] + '.c'
   whole += {file: declare_dependency(link_whole: static_library(file.underscorify(), path, dependencies: headers))}
 endforeach
@@ -44,6 +45,7 @@ fake_client = [whole['kube/fake_client'], kube]
 gossip_sim = [whole['gossip/gossip_sim'], membership]
 heartbeat_sim = [whole['heartbeat/heartbeat_sim'], heartbeat]
 fake_clock = whole['net/fake_clock']
+fake_kernel_probes = whole['membership/fake_kernel_probes']
 fake_ra_socket = whole['peering/fake_ra_socket']
 fake_return_path = whole['netfilter/fake_return_path']
 owner_sim = whole['speaker/owner_sim']
@@ -64,6 +66,10 @@ wrapped_netlink = declare_dependency(link_args:
   '-Wl,--wrap=mnl_socket_sendto,--wrap=mnl_socket_recvfrom,--wrap=mnl_socket_get_fd')
 conntrack_lab = [whole['netfilter/conntrack_lab'],
   declare_dependency(link_args: '-Wl,--wrap=mnl_socket_sendto,--wrap=mnl_socket_recvfrom')]
+wrapped_conntrack = declare_dependency(link_args: ['-Wl,--wrap=netlink_exchange,--wrap=routes_ask,--wrap=poll',
+  '-Wl,--wrap=sysctl_digit,--wrap=sysctl_number,--wrap=relay_nudge_open,--wrap=relay_nudge_send,--wrap=relay_challenge_send'])
+wrapped_relay = declare_dependency(link_args: ['-Wl,--wrap=announcer_relay,--wrap=membership_peers,--wrap=rules_channel_ask',
+  '-Wl,--wrap=relay_closed_flows,--wrap=relay_addresses,--wrap=relay_link_at'])
 wrapped_threads = declare_dependency(link_args: '-Wl,--wrap=pthread_create')
 wrapped_time = declare_dependency(link_args: '-Wl,--wrap=time')
 
@@ -299,6 +305,7 @@ foreach name, deps : {
   'netfilter/address_table': [wrapped_netlink, netfilter],
   'netfilter/conntrack': [wrapped_netlink, netfilter],
   'netfilter/handoff_kernel': [conntrack_lab, netfilter],
+  'netfilter/held_sweep': [wrapped_conntrack, netfilter],
   'netfilter/restamp_table': [wrapped_netlink, netfilter],
   'netfilter/rules_process': [fake_clock, netfilter],
   'netfilter/rules_wire': [netfilter],
@@ -336,6 +343,8 @@ foreach name, deps : {
   'run/run_endpoints': [run],
   'run/run_options': [cli, run],
   'speaker/diversion': [speaker],
+  'speaker/gone_pods': [fake_kernel_probes, fake_clock, speaker],
+  'speaker/orphan_flows': [speaker_bench, fake_kernel_probes, wrapped_relay, speaker],
   'speaker/owners': [owner_sim, sim_net, speaker],
   'speaker/pod_fate': [speaker],
   'speaker/pod_index': [speaker],
@@ -343,6 +352,7 @@ foreach name, deps : {
   'speaker/speaker_findings': [speaker_bench, speaker_router, whole['kube/fake_writes'], speaker],
   'speaker/response_memory': [whole['kube/fake_server'], whole['net/fake_clock'], whole['kube/fake_writes'], speaker],
   'speaker/report_pause': [speaker],
+  'speaker/roll_call': [fake_kernel_probes, speaker],
   'speaker/service_table': [speaker],
   'speaker/speaker_nodes': [speaker_bench, speaker],
   'speaker/speaker_reports': [speaker_bench, speaker_router, speaker],

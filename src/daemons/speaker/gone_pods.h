@@ -17,7 +17,8 @@ struct gone_pods *gone_pods_new(struct event_base *base, int64_t pause_ns);
 struct gone_pods *gone_pods_free(struct gone_pods *g); /* accepts and returns NULL */
 
 /* Sends a SYN to the Pod, unless it has just had one. A reset counts as an answer. The SYNs go to
- * `port` only if an unused port does not answer, so the application rarely sees them. */
+ * `port` only if port 9 does not answer. If a policy drops that port, or a sidecar accepts it, the
+ * Pod gets about one full connection per second from each node that probes it. */
 void gone_pods_probe(struct gone_pods *g, struct ip pod, uint16_t port);
 /* Forgets the Pods that were not passed to gone_pods_probe since the last call. */
 void gone_pods_sweep(struct gone_pods *g);

@@ -7,7 +7,8 @@
  * other Pod resets it.
  *
  * The sweeps of netfilter/closed_flows.h list the Pods, so this costs nothing until traffic or a
- * Pod has moved. speaker/pod_fate.h selects the suspects, and speaker/gone_pods.h probes them.
+ * Pod has moved. speaker/pod_fate.h selects the suspects, speaker/gone_pods.h probes them, and
+ * speaker/pod_trial_fsm.h weighs the evidence.
  */
 #pragma once
 

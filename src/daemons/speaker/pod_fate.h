@@ -5,7 +5,8 @@
 
 #include "base/ip_list.h"
 #include "model/object.h"
-#include "netfilter/held_path.h"
+
+struct held_path;
 
 enum pod_fate {
     POD_PRESENT, /* or it may return, or no other Pod could answer its clients */

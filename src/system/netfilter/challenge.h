@@ -15,12 +15,13 @@ struct mnl_socket;
 
 struct challenge {
     struct tcp_entry entry;
+    bool is_pending; /* without its entry, a SYN would open a new connection */
     bool is_answered;
     /* A liberal entry misses the flag if it has lost track of the windows. But a packet of the
-     * client also renews the timeout. */
+     * client also renews the timeout, so this is never set for another entry. */
     bool is_renewed;
 };
 
 bool challenge_suits(const struct tcp_entry *e);
-/* Sets both results, and blocks for about 0.3 s. */
+/* Sets both results. It blocks until all are answered, or for about 0.85 s. */
 void challenge_all(struct mnl_socket *nl, struct challenge *all, size_t count);

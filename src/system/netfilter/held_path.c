@@ -5,6 +5,8 @@
 
 #include <stdlib.h>
 
+enum { DOUBTFUL_BIT = 0x80 }; /* in the byte of the source */
+
 static int end_cmp(struct flow_end a, struct flow_end b)
 {
     const int order = ip_cmp(a.ip, b.ip);
@@ -28,7 +30,7 @@ void held_path_write(struct wr *w, const struct held_path *p)
     wr_u16(w, p->service.port);
     wr_ip(w, p->pod.ip);
     wr_u16(w, p->pod.port);
-    wr_u8(w, (uint8_t)p->source);
+    wr_u8(w, (uint8_t)(p->source | (p->is_doubtful ? DOUBTFUL_BIT : 0)));
 }
 
 struct held_path held_path_read(struct rd *r)
@@ -43,6 +45,8 @@ struct held_path held_path_read(struct rd *r)
     p.pod.ip = rd_ip(r, family);
     p.pod.port = rd_u16(r);
     source = rd_u8(r);
+    p.is_doubtful = (source & DOUBTFUL_BIT) != 0;
+    source &= (uint8_t)~DOUBTFUL_BIT;
     if (version != family || source > HELD_ENTRY_NODE)
         *r = (struct rd){.bad = true};
     else

@@ -15,6 +15,9 @@ enum held_source {
 struct held_path {
     struct flow_end service, pod;
     enum held_source source;
+    /* In a request, the Pod is only challenged, and its connections stay. In the reply, it has
+     * missed that challenge. Comparisons ignore this field. */
+    bool is_doubtful;
 };
 
 /* Zeros are an empty list. */

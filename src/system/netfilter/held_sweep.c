@@ -60,18 +60,24 @@ static bool read_path(const struct sweep *s, const struct nlmsghdr *entry, struc
     if (!tcp_entry_decode(ret, netlink_payload(entry, 0)) || ret->is_closed ||
         ip_eq(ret->to.ip, ret->new_to.ip))
         return false;
-    *ret_path = (struct held_path){ret->to, ret->new_to, source_of(s, ret)};
+    *ret_path =
+        (struct held_path){.service = ret->to, .pod = ret->new_to, .source = source_of(s, ret)};
     return true;
+}
+
+static const struct held_path *find_orphan(const struct held_request *q, const struct held_path *p)
+{
+    return q->orphan_count > 0 ? bsearch(p, q->orphans, q->orphan_count, sizeof(*p), held_path_cmp)
+                               : NULL;
 }
 
 static bool is_orphan_path(const struct sweep *s, const struct held_path *p)
 {
-    const struct held_request *q = s->request;
-    const struct held_path any = {{.ip = p->service.ip}, {.ip = p->pod.ip}, p->source};
+    const struct held_path any = {
+        .service.ip = p->service.ip, .pod.ip = p->pod.ip, .source = p->source};
+    const struct held_path *exact = find_orphan(s->request, p);
 
-    return q->orphan_count > 0 &&
-           (bsearch(p, q->orphans, q->orphan_count, sizeof(*p), held_path_cmp) != NULL ||
-            bsearch(&any, q->orphans, q->orphan_count, sizeof(*p), held_path_cmp) != NULL);
+    return (exact != NULL && !exact->is_doubtful) || find_orphan(s->request, &any) != NULL;
 }
 
 static bool is_orphan(void *arg, const struct nlmsghdr *entry)
@@ -126,10 +132,12 @@ static void on_entry(void *arg, const struct nlmsghdr *entry)
 
     if (!read_path(s, entry, &e, &p))
         return;
-    if (!is_orphan_path(s, &p))
+    if (!is_orphan_path(s, &p)) {
+        p.is_doubtful = find_orphan(s->request, &p) != NULL;
         list_path(s, &p, e.from.ip);
-    else if (conntrack_delete_if(s->deleter, entry, is_orphan, s))
+    } else if (conntrack_delete_if(s->deleter, entry, is_orphan, s)) {
         remember(s->deleted, &e);
+    }
 }
 
 /* --- live Pods that a firewall hides from the probes --- */
@@ -152,7 +160,7 @@ static void sample(void *arg, const struct nlmsghdr *entry)
 
     if (!read_path(s->sweep, entry, &e, &p) || !challenge_suits(&e))
         return;
-    found = bsearch(&p, q->orphans, q->orphan_count, sizeof(p), held_path_cmp);
+    found = find_orphan(q, &p);
     if (found == NULL || s->counts[found - q->orphans] == SAMPLES)
         return;
     s->counts[found - q->orphans]++;

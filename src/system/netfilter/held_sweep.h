@@ -13,8 +13,8 @@ enum { HELD_LINKS_MAX = 32, HELD_PATHS_MAX = 20000 };
 struct held_request {
     struct ip *ips;
     size_t ip_count;
-    /* Their connections are deleted, unless the Pod answers a challenge (challenge.h). Two ports of
-     * 0 match all ports, and skip the challenge. */
+    /* Their connections are deleted, unless the Pod answers a challenge (challenge.h) or is only
+     * doubtful. Two ports of 0 match all ports, and skip the challenge. */
     struct held_path *orphans;
     size_t orphan_count;
     uint32_t links[HELD_LINKS_MAX]; /* the ifindexes on which outside clients arrive */

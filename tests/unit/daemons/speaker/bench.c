@@ -35,6 +35,11 @@ void speaker_serve(bool (*serve)(void))
     bench.serve = serve;
 }
 
+struct event_base *speaker_base(void)
+{
+    return bench.base;
+}
+
 void speaker_run(void)
 {
     for (int quiet = 0; bench.base != NULL && quiet < QUIET_TURNS; quiet++) {

@@ -18,6 +18,7 @@ void speaker_live(void (*test)(void), const char *flags);
 /* Sets a callback for each turn of the loop; it returns true if it did any work. */
 void speaker_serve(bool (*serve)(void));
 
+struct event_base *speaker_base(void);
 void speaker_run(void); /* runs the loop until nothing is due; no effect without a speaker */
 void speaker_pass(int64_t ms);
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "speaker/pod_fate.h"
 
+#include "netfilter/held_path.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
