@@ -166,11 +166,23 @@ static void test_pods(void **state)
     }
 }
 
+/* Kubernetes applies the setting only to the slices that it writes, which needs a selector. */
+static void test_publishing_needs_a_selector(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        const struct service s = {.publish_not_ready_addresses = i & 1, .selector.count = i / 2};
+
+        assert_int_equal(endpoint_publishes_unready(&s), i == 3);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_truth_table),
         cmocka_unit_test(test_pods),
+        cmocka_unit_test(test_publishing_needs_a_selector),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -99,6 +99,8 @@ static struct pool pool_of_row(struct arena *a, const struct pool_row *row)
 
     for (size_t i = 0; i < addresses.count; i++)
         p.prefix_count += add_prefixes(prefixes + p.prefix_count, addresses.items[i]);
+    if (row->awaits != NULL)
+        p.follows.interface = arena_strdup(a, row->awaits);
     if (row->reserved != NULL)
         add_reserved(a, &p, row->reserved);
     p.is_scoped = row->scoped || row->namespaces != NULL || row->labels != NULL;

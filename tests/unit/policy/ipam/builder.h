@@ -19,6 +19,7 @@ struct pool_row {
     int64_t priority;
     const char *namespaces; /* "ns1,ns2"; "" is a selector that matches none */
     const char *labels;     /* one service selector, "k=v,k=v" */
+    const char *awaits;     /* the interface whose prefix it follows, and does not know yet */
     const char *reserved;   /* "1.2.3.4=shop/web,…" */
 };
 

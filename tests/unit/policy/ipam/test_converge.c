@@ -190,6 +190,11 @@ static struct snapshot *pool_set(const char *name)
         return POOLS(POOL("one", "1.2.3.0/32"), POOL("six", "1000::/127"));
     case 'f':
         return POOLS(POOL("one", "1.2.3.0/32,1000::/127", .namespaces = "other"));
+    case 'g':
+        return POOLS(POOL("one", "1.2.3.0/32"), POOL("pair", "4.5.6.0/24,2000::/127"));
+    case 'h':
+        return POOLS(POOL("one", "1.2.3.0/32", .awaits = "eth0"),
+                     POOL("pair", "4.5.6.0/24,2000::/127"));
     default:
         return build_snapshot(NULL, 0);
     }
@@ -390,6 +395,37 @@ static void test_families(void **state)
            "k"});
 }
 
+static void test_a_pool_loses_one_family(void **state)
+{
+    const struct service_row both = {.policy = PDS, .cluster = DUAL, .status = "1.2.3.0,1000::"};
+    const struct service_row one = {.policy = PDS, .cluster = DUAL, .status = "1.2.3.0"};
+
+    (void)state;
+    TURNS("it moves to a pair",
+          {"g", both, "pair: 4.5.6.0 2000::", "ClearAssignment,IPAllocated", ""});
+    TURNS("it waits for the prefix",
+          {"h", both, "one: 1.2.3.0", "ClearAssignment,AdditionalAssignFailed", ""});
+    TURNS("it never had both", {"g", one, "one: 1.2.3.0", "AdditionalAssignFailed", ""});
+}
+
+static void test_a_withheld_address(void **state)
+{
+    CLEANUP(ipam_freep) struct ipam *m = ipam_new();
+    static const struct mutation rows[] = {
+        {"chosen", {0}, "1.2.3.1", false},
+        {"requested", {.lb_ip = "1.2.3.0"}, "", true},
+        {"in its own status", {.status = "1.2.3.0"}, "1.2.3.0", false},
+    };
+
+    (void)state;
+    use_snapshot(m, pool_set("a"));
+    ipam_withhold(m, ip_of("1.2.3.0"), true);
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+        run_mutation(m, &rows[i]);
+    ipam_withhold(m, ip_of("1.2.3.0"), false);
+    run_mutation(m, &(struct mutation){"removal written", {.lb_ip = "1.2.3.0"}, "1.2.3.0", false});
+}
+
 static void test_sharing(void **state)
 {
     (void)state;
@@ -471,6 +507,8 @@ int main(void)
         cmocka_unit_test(test_requests),
         cmocka_unit_test(test_families),
         cmocka_unit_test(test_a_valid_address_stays),
+        cmocka_unit_test(test_a_pool_loses_one_family),
+        cmocka_unit_test(test_a_withheld_address),
         cmocka_unit_test(test_sharing),
         cmocka_unit_test(test_class),
     };
