@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Members on real sockets in one loop, each with its own loopback address. */
+/* Members on real sockets in one loop with a fake clock, each with its own loopback address. */
 #include "membership/membership.h"
 
+#include "../../system/net/fake_clock.h"
 #include "base/log.h"
 #include "base/text.h"
 
@@ -125,28 +126,23 @@ static void tear_down(struct fixture *f)
 
 typedef bool (*condition_fn)(const struct fixture *f);
 
+static void run_for(struct fixture *f, int64_t ns)
+{
+    for (; ns > 0; ns -= MS) {
+        fake_clock.ns += MS;
+        event_base_loop(f->base, EVLOOP_NONBLOCK);
+    }
+}
+
 static void run_until(struct fixture *f, condition_fn condition, const char *what)
 {
     struct mono end = mono_add(mono_now(), 20 * NS_PER_SEC);
 
     while (!condition(f)) {
-        const struct timeval tick = {.tv_usec = 5000};
-
-        event_base_loopexit(f->base, &tick);
-        event_base_dispatch(f->base);
+        run_for(f, 5 * MS);
         if (!mono_before(mono_now(), end))
             fail_msg("not in time: %s", what);
     }
-}
-
-static void run_for(struct fixture *f, int64_t ns)
-{
-    const struct timeval tv = {.tv_usec = (suseconds_t)(ns / NS_PER_US)};
-
-    event_base_loopexit(f->base, &tv);
-    event_base_dispatch(f->base);
-    /* On a busy machine, the time can be up before events of a low priority have run. */
-    event_base_loop(f->base, EVLOOP_NONBLOCK);
 }
 
 static bool all_alive(const struct fixture *f)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Uses real folders and a real loop. inotify queues its events before the system call returns, so a
- * few rounds of the loop without blocking suffice to show that nothing is reported.
+ * Uses real folders and a fake clock. inotify queues its events before the system call returns, so
+ * a few rounds of the loop without blocking suffice to show that nothing is reported.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "../net/fake_clock.h"
 #include "base/log.h"
 #include "base/macro.h"
 #include "base/mono.h"
@@ -82,12 +83,12 @@ static int place_remove(void **state)
 /* Runs the loop until on_change was called, or the deadline. */
 static void wait_call(struct place *p)
 {
-    const struct timeval tick = {.tv_sec = DEADLINE_NS / NS_PER_SEC};
     struct mono end = mono_add(mono_now(), DEADLINE_NS);
 
-    event_base_loopexit(p->base, &tick);
-    while (p->calls == 0 && mono_before(mono_now(), end))
-        event_base_loop(p->base, EVLOOP_ONCE);
+    while (p->calls == 0 && mono_before(mono_now(), end)) {
+        fake_clock.ns += NS_PER_MS;
+        event_base_loop(p->base, EVLOOP_NONBLOCK);
+    }
 }
 
 /* Handles all queued events without waiting. Returns the number of calls since the last time. */
@@ -262,18 +263,14 @@ static void test_file_is_written_anew(void **state)
     struct place *p = *state;
 
     for (size_t i = 0; i < ARRAY_SIZE(rewrite_rows); i++) {
-        struct mono went;
         unsigned while_away, after;
 
         shell(p, "rm -f b dir/a.yaml; echo x > dir/a.yaml");
         settle(p);
-        went = mono_now();
         shell(p, rewrite_rows[i].go);
         assert_false(manifest_watch_is_settled(p->f));
         while_away = calls_now(p);
         shell(p, rewrite_rows[i].back);
-        if (mono_sub(mono_now(), went) >= 100 * NS_PER_MS)
-            continue; /* the machine is too slow for this test */
         after = calls_now(p);
         if (while_away != 0 || after != 1)
             fail_msg("%s: %u calls and %u", rewrite_rows[i].name, while_away, after);
