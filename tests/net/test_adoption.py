@@ -196,3 +196,7 @@ def test_the_status_counts_what_is_not_protected(idle):
         assert f'steellb_forwarding_connections{{state="{state}"}} 2\n' in metrics
     die(site)
     assert broken(connections) == 4
+    history = ("fir", binary(), "status", "history", "default/web", "--control-socket", site.socket_path("fir"))
+    until(lambda: site.net.run(*history).count("oak is silent; 1 connection was kept") == len(VIPS), PATIENCE, "the history has them")
+    metrics = site.net.run("fir", "curl", "-sk", "-H", "Authorization: Bearer any", "https://127.0.0.1:9120/metrics")
+    assert 'steellb_forwarding_adoptions_total{result="adopted"} 2\n' in metrics

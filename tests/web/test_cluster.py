@@ -337,6 +337,10 @@ def test_a_failover_is_seen_without_a_reload(page, web, cluster):
         page.click(".chip")
         page.until_text(f"{after} started announcing 198.18.1.10 by Layer 2, after {before}", ".changes")
         assert f"{before} · Layer 2" in page.text(".axis") and f"{after} · Layer 2" in page.text(".axis")
+        assert "failovers" in page.text(".axis")
+        page.go("")
+        page.until_text(f"{before} stopped responding: ", ".attention")
+        page.go("service?key=shop/web")
     finally:
         cluster.start_speaker(before)
     page.until_text(f"{before} started announcing 198.18.1.10 by Layer 2, after {after}", ".changes")

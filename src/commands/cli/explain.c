@@ -186,7 +186,7 @@ static json_t *history_of(const struct input *in, const struct object *service,
     if (o->control_socket != NULL)
         changes = status_history_here(o->control_socket, key, &err);
     else if (in->plan->is_cluster)
-        changes = status_history_ask(in->plan->store, in->plan->store, &o->access, key);
+        changes = status_history_ask(in->plan->store, &o->access, key);
     else
         (void)err_set(&err, -EINVAL, "--history needs a cluster, or --control-socket");
     if (err.code != 0)

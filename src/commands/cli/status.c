@@ -95,7 +95,7 @@ static struct layout layout_of(const struct cluster_status *s, bool is_verbose)
 {
     struct layout l = {s->node_count, count_pools(s), s->note_count,
                        is_verbose || do_images_differ(s), is_verbose};
-    const size_t others = FRAME_LINES + s->overview.count - l.pools;
+    const size_t others = FRAME_LINES + s->overview.count - l.pools + (s->failover.text != NULL);
 
     while (!is_verbose && s->problem_count == 0 &&
            others + l.nodes + l.pools + l.notes > SCREEN_LINES) {
@@ -179,6 +179,18 @@ static void print_parts(const struct term *t, const struct cluster_status *s,
     }
 }
 
+/* In UTC, like the history and the log. */
+static void print_failover(const struct term *t, const struct failover *f)
+{
+    const int64_t minutes = f->sum.at_ms / 60000;
+
+    if (f->text == NULL)
+        return;
+    term_print(t, TERM_DIM, "%-*s", PART_WIDTH, "failover (UTC)");
+    term_print(t, TERM_PLAIN, "%02d:%02d %s\n", (int)(minutes / 60 % 24), (int)(minutes % 60),
+               f->text);
+}
+
 /* `now_ns` counts from 1970 UTC. */
 static void cluster_status_print(const struct term *t, const struct cluster_status *s,
                                  int64_t now_ns, bool is_verbose)
@@ -188,6 +200,7 @@ static void cluster_status_print(const struct term *t, const struct cluster_stat
     print_nodes(t, s, &l, now_ns);
     term_print(t, TERM_PLAIN, "\n");
     print_parts(t, s, &l);
+    print_failover(t, &s->failover);
     term_print(t, TERM_PLAIN, "\n");
     status_causes_print(t, s, is_verbose);
     for (size_t i = 0; i < shown_of(s->note_count, l.notes); i++)
@@ -251,6 +264,7 @@ static void cluster_status_print_json(FILE *out, const struct cluster_status *s)
         json_array_append_new(parts, json_pack("{s:s, s:o}", "part", s->overview.lines[i].part,
                                                "text", json_text(s->overview.lines[i].text)));
     json_object_set_new_nocheck(o, "parts", parts);
+    json_object_set_new_nocheck(o, "lastFailover", failover_json(&s->failover));
     json_object_set_new_nocheck(o, "problems", strings(s->problems, s->problem_count));
     json_object_set_new_nocheck(o, "notes", strings(s->notes, s->note_count));
     status_causes_put(o, s);
@@ -341,11 +355,11 @@ static int status_node(int argc, char **argv)
 
 /* --- history, merged from all speakers --- */
 
-static int print_history(struct store *pods, struct store *states,
-                         const struct cluster_access *access, const struct status_options *o)
+static int print_history(struct store *store, const struct cluster_access *access,
+                         const struct status_options *o)
 {
     const char *service = *o->service != '\0' ? o->service : NULL;
-    json_t *changes = status_history_ask(pods, states, access, service);
+    json_t *changes = status_history_ask(store, access, service);
 
     if (changes == NULL) {
         fputs(
@@ -374,13 +388,22 @@ static bool has_speakers(const struct input *in)
     return false;
 }
 
+static void add_if_readable(struct store *to, const struct target *t, enum object_kind kind,
+                            const char *namespace)
+{
+    CLEANUP(err_done) struct err err = {0};
+    CLEANUP(input_done) struct input in = {0};
+
+    if (input_read_kind(&in, &t->access, kind, namespace, &err) == 0)
+        store_move_all(to, in.manifest.store);
+}
+
 /* `typed` is the last operand. -n is the namespace of the Service, unless the speakers run there.
  */
 static int status_history(const struct target *t, struct status_options *o, const char *typed)
 {
     CLEANUP(err_done) struct err err = {0};
     CLEANUP(input_done) struct input in = {0};
-    CLEANUP(input_done) struct input states = {0};
     const char *namespace = speaker_namespace(t);
     int r = input_read_kind(&in, &t->access, OBJ_POD, namespace, &err);
 
@@ -396,9 +419,9 @@ static int status_history(const struct target *t, struct status_options *o, cons
     if (t->namespace != NULL && namespace != t->namespace && *o->service != '\0' &&
         strchr(typed, '/') == NULL) /* a truncated name matches no Service */
         (void)snprintf(o->service, sizeof(o->service), "%s/%s", t->namespace, typed);
-    if (input_read_kind(&states, &t->access, OBJ_CONFIGURATION_STATE, namespace, &err) < 0)
-        return print_history(in.manifest.store, in.manifest.store, &t->access, o);
-    return print_history(in.manifest.store, states.manifest.store, &t->access, o);
+    add_if_readable(in.manifest.store, t, OBJ_CONFIGURATION_STATE, namespace);
+    add_if_readable(in.manifest.store, t, OBJ_NODE, "");
+    return print_history(in.manifest.store, &t->access, o);
 }
 
 /* --- the command --- */

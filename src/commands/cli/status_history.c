@@ -121,6 +121,79 @@ json_t *status_history_merge_take(json_t *changes_take)
     return merged;
 }
 
+/* --- adopted connections: the node of each Pod records its own --- */
+
+static json_int_t kept_of(const json_t *change)
+{
+    return json_member_number(change, "connectionsKept", UINT32_MAX);
+}
+
+static bool is_same_failover(const json_t *kept, const json_t *other, const char *event)
+{
+    const json_t *ip = json_array_get(json_object_get(kept, "addresses"), 0), *address;
+    size_t i;
+
+    if (!str_eq(json_member_text(other, "event"), event) ||
+        !str_eq(json_member_text(other, "from"), json_member_text(kept, "from")))
+        return false;
+    json_array_foreach(json_object_get(other, "addresses"), i, address)
+    {
+        if (json_equal(address, ip))
+            return true;
+    }
+    return false;
+}
+
+/* The move that is nearest in time, or else the first record of the same adoption. With BGP, no
+ * node records a move. */
+static json_t *find_failover(const json_t *changes, size_t at)
+{
+    json_t *kept = json_array_get(changes, at), *move = NULL, *first = kept;
+    const double at_ms = (double)time_of(kept);
+    double nearest_ms = FAILOVER_SPAN_MS;
+    json_t *other;
+    size_t i;
+
+    json_array_foreach(changes, i, other)
+    {
+        const double apart_ms =
+            i < at ? at_ms - (double)time_of(other) : (double)time_of(other) - at_ms;
+
+        if (apart_ms <= nearest_ms && is_same_failover(kept, other, "began")) {
+            move = other;
+            nearest_ms = apart_ms;
+        } else if (first == kept && apart_ms <= FAILOVER_SPAN_MS && kept_of(other) > 0 && i < at &&
+                   is_same_failover(kept, other, "kept")) {
+            first = other;
+        }
+    }
+    return move != NULL ? move : first;
+}
+
+/* For merged changes of all speakers. The answer of one speaker must stay as it is, because copies
+ * of its changes would no longer be equal. */
+static json_t *add_up_take(json_t *changes_take)
+{
+    json_t *rest = json_array(), *change;
+    size_t i;
+
+    json_array_foreach(changes_take, i, change)
+    {
+        json_t *to = str_eq(json_member_text(change, "event"), "kept")
+                         ? find_failover(changes_take, i)
+                         : change;
+
+        if (to == change) {
+            json_array_append(rest, change);
+            continue;
+        }
+        json_object_set_new(to, "connectionsKept", json_integer(kept_of(to) + kept_of(change)));
+        json_object_del(change, "connectionsKept");
+    }
+    json_decref(changes_take);
+    return rest;
+}
+
 /* --- lines --- */
 
 /* A reason as a sentence about the node that had the address, or that has it now. */
@@ -221,7 +294,8 @@ static void add_move(struct text *out, const json_t *change, const char *arrow)
 {
     const char *from = json_member_text(change, "from"), *to = json_member_text(change, "to");
 
-    if (str_eq(json_member_text(change, "event"), "asked")) {
+    if (str_eq(json_member_text(change, "event"), "asked") ||
+        str_eq(json_member_text(change, "event"), "kept")) {
         text_add(out, from);
         return;
     }
@@ -238,6 +312,11 @@ void status_history_cause(struct text *why, const json_t *change)
         text_printf(why, "%s%s changed", why->len > 0 ? "; " : "",
                     json_member_text(change, "edited"));
     add_silence(why, change);
+    if (kept_of(change) > 0) {
+        text_add(why, why->len > 0 ? "; " : "");
+        text_add_count(why, (size_t)kept_of(change), "connection was kept",
+                       "connections were kept");
+    }
 }
 
 static void add_line(struct text *out, const json_t *change, bool of_one, const char *arrow)
@@ -316,7 +395,7 @@ json_t *status_history_reported(const struct node_reports *reports, const char *
 
     for (size_t i = 0; i < reports->count; i++)
         (void)take_reported(&g, reports->items[i].node); /* earlier releases report none */
-    return status_history_merge_take(g.all);
+    return add_up_take(status_history_merge_take(g.all));
 }
 
 static void take_answer(struct gathering *g, struct asked *a)
@@ -341,19 +420,33 @@ static void take_answer(struct gathering *g, struct asked *a)
     json_decref(changes);
 }
 
+/* `kubectl exec` would wait for such a node until its timeout. */
+static bool skip_if_lost(struct gathering *g, const char *node)
+{
+    bool has_report;
+
+    if (!node_reports_is_lost(&g->reports, node) && !string_list_has(&g->reports.silent, node))
+        return false;
+    has_report = take_reported(g, node);
+    g->answered += has_report;
+    fprintf(stderr, "the speaker on %s is not reachable, so %s\n", node,
+            has_report ? "its last report is used" : "its history is missing");
+    return true;
+}
+
 static void take_answers(struct gathering *g, struct asked *asked, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         take_answer(g, &asked[i]);
 }
 
-json_t *status_history_ask(struct store *pods, struct store *states,
-                           const struct cluster_access *access, const char *service)
+json_t *status_history_ask(struct store *store, const struct cluster_access *access,
+                           const char *service)
 {
     const char *const words[] = {"status", "history", "--output=json", service};
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    struct gathering g = {json_array(), service, node_reports_read(states, a), 0, 0};
-    struct object_list all = store_list(pods, OBJ_POD);
+    struct gathering g = {json_array(), service, node_reports_read(store, a), 0, 0};
+    struct object_list all = store_list(store, OBJ_POD);
     struct asked asked[AT_ONCE];
     size_t count = 0;
 
@@ -361,7 +454,7 @@ json_t *status_history_ask(struct store *pods, struct store *states,
         const struct object *pod = all.items[i];
 
         if (!decide_pod_runs(pod, pod->meta.namespace, "speaker") ||
-            pod_exec_find(pods, pod->pod.node) != pod)
+            pod_exec_find(store, pod->pod.node) != pod || skip_if_lost(&g, pod->pod.node))
             continue;
         if (count == AT_ONCE) {
             take_answers(&g, asked, count);
@@ -373,7 +466,7 @@ json_t *status_history_ask(struct store *pods, struct store *states,
     }
     take_answers(&g, asked, count);
     if (g.answered + g.stood_in > 0)
-        return status_history_merge_take(g.all);
+        return add_up_take(status_history_merge_take(g.all));
     json_decref(g.all);
     return NULL;
 }

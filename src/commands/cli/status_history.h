@@ -17,11 +17,12 @@
  */
 json_t *status_history_merge_take(json_t *changes_take);
 
-/* Asks all speakers in `pods`, for a Service ("namespace/name") or with NULL for all. For one that
- * cannot be asked, its report in `states` stands in, and stderr says so. Returns the merged
- * changes; NULL if there is no answer and no report. */
-json_t *status_history_ask(struct store *pods, struct store *states,
-                           const struct cluster_access *access, const char *service);
+/* Asks all speakers in the store, for a Service ("namespace/name") or with NULL for all. For one
+ * that is lost or cannot be asked, its report stands in, and stderr says so. Returns the merged
+ * changes; NULL if there is no answer and no report. The connections that were kept in a failover
+ * are added up in the change that records it. */
+json_t *status_history_ask(struct store *store, const struct cluster_access *access,
+                           const char *service);
 
 /* The same from the reports alone, which have only the newest changes. */
 json_t *status_history_reported(const struct node_reports *reports, const char *service);

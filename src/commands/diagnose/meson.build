@@ -1,6 +1,7 @@
 lib_diagnose = static_library('diagnose',
   files(
     'earlier_report.c',
+    'last_failover.c',
     'node_steps.c',
     'plan_answers.c',
     'plan_backends.c',
@@ -16,6 +17,7 @@ lib_diagnose = static_library('diagnose',
     'plan_steps.c',
     'plan_verdict.c',
     'releases.c',
+    'survival.c',
     'workloads.c',
   ),
   dependencies: [plan])

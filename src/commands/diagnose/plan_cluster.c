@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #define UNANSWERED "it does not respond to probes, so test it from a client"
 
@@ -860,6 +861,7 @@ void cluster_status_fill(struct cluster_status *ret, const struct plan *p, enum 
     s.has_bgp = store_list(p->store, OBJ_BGP_PEER).count > 0 ||
                 store_list(p->store, OBJ_SERVICE_BGP_STATUS).count > 0;
     s.overview = overview_of(p, s.arena);
+    s.failover = last_failover(&p->reports, (int64_t)time(NULL) * 1000, s.arena);
     find_problems(&s, p, verdicts);
     s.state = state_of(&s);
     *ret = s;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/map.h"
+#include "diagnose/last_failover.h"
 #include "diagnose/plan_overview.h"
 #include "diagnose/plan_verdict.h"
 #include "model/store.h"
@@ -46,6 +47,7 @@ struct cluster_status {
     size_t node_count;
     bool has_bgp; /* there is a BGPPeer, or a node announces by BGP */
     struct overview overview;
+    struct failover failover;
     const char **problems; /* one sentence each; the array is owned */
     size_t problem_count, problem_cap;
     const char **notes;  /* observations that may be intended; likewise */

@@ -3,6 +3,7 @@
 
 #include "diagnose/plan_overview.h"
 #include "diagnose/plan_peers.h"
+#include "diagnose/survival.h"
 #include "diagnose/workloads.h"
 #include "model/service_parts.h"
 #include "model/status_writer.h"
@@ -346,11 +347,13 @@ static void explain_forwarding(struct plan_steps *h, const struct view *v, struc
         return;
     /* The rules of a previous speaker answer test packets for some minutes. */
     blocker = decide_features(&v->plan->world).blockers[FEATURE_FORWARDING];
-    if (blocker != NULL)
+    if (blocker != NULL) {
         explain_inactive_forwarding(h, v, blocker);
-    else
-        plan_step_add(h, "forwarding", MARK_OK,
-                      "open TCP connections survive when traffic moves to another node");
+        return;
+    }
+    plan_step_add(h, "forwarding", MARK_OK,
+                  "open TCP connections survive when traffic moves between running nodes");
+    survival_explain(h, v->plan);
 }
 
 static const struct problem *first_trouble(const struct plan *p, struct string_list nodes,

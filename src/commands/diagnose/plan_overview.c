@@ -5,6 +5,7 @@
 #include "decide/decide.h"
 #include "decide/decide_rivals.h"
 #include "diagnose/earlier_report.h"
+#include "diagnose/survival.h"
 #include "plan/plan_nodes.h"
 
 #include <inttypes.h>
@@ -160,17 +161,18 @@ static struct overview_line gossip_line(const struct plan *p, const struct node_
 
 static const char *fast_text(const struct node_reports *reports, struct arena *a)
 {
-    const char *text = reports->whole_count > 0 ? "off" : "not known";
+    bool is_on = false;
 
     for (const struct node_report *r = reports->items; r < reports->items + reports->whole_count;
          r++) {
         if (!str_empty(r->report.fast_obstacle))
             return arena_printf(a, "not in effect, as %s reports: %s", r->node,
                                 r->report.fast_obstacle);
-        if (r->report.fast_obstacle != NULL)
-            text = "in effect";
+        is_on |= r->report.fast_obstacle != NULL;
     }
-    return text;
+    if (is_on)
+        return arena_printf(a, "in effect%s", survival_timeout_text(reports, a));
+    return reports->whole_count > 0 ? "off" : "not known";
 }
 
 /* The annotation of an earlier release does not show these capabilities. */
@@ -278,7 +280,8 @@ struct overview overview_of(const struct plan *p, struct arena *a)
 {
     const struct node_reports *reports = &p->reports;
     size_t pools = p->cfg != NULL ? p->cfg->pool_count : 0;
-    struct overview o = {.lines = arena_calloc(a, 6 + pools, sizeof(*o.lines))};
+    struct overview o = {.lines = arena_calloc(a, 7 + pools, sizeof(*o.lines))};
+    const char *forwarding = forwarding_text(p, a);
 
     o.lines[o.count++] = controller_line(p, a);
     o.lines[o.count++] = (struct overview_line){"speakers", versions_text(p, reports, a), NULL};
@@ -288,7 +291,8 @@ struct overview overview_of(const struct plan *p, struct arena *a)
         o.lines[o.count++] =
             (struct overview_line){"pool", pool_text(p, &p->cfg->pools[i], a), NULL};
     o.lines[o.count++] = (struct overview_line){"features", features_text(p, a), NULL};
-    o.lines[o.count++] =
-        (struct overview_line){"connection forwarding", forwarding_text(p, a), NULL};
+    o.lines[o.count++] = (struct overview_line){"connection forwarding", forwarding, NULL};
+    o.lines[o.count++] = (struct overview_line){
+        "if a node dies", survival_text(p, str_eq(forwarding, "active"), a), NULL};
     return o;
 }

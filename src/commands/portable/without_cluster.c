@@ -167,11 +167,10 @@ json_t *status_history_here(const char *control_socket, const char *service, str
     return NULL;
 }
 
-json_t *status_history_ask(struct store *pods, struct store *states,
-                           const struct cluster_access *access, const char *service)
+json_t *status_history_ask(struct store *store, const struct cluster_access *access,
+                           const char *service)
 {
-    (void)pods;
-    (void)states;
+    (void)store;
     (void)access;
     (void)service;
     return NULL;

@@ -29,6 +29,8 @@ json_t *web_row(const struct web_source *s, size_t service);
 /* --- requests --- */
 
 json_t *web_service(const struct web_source *s, const char *key); /* NULL: there is none */
+/* The lanes for the history of such a document, which may be JSON null. */
+json_t *web_timeline(const json_t *changes);
 json_t *web_what_if(const struct web_source *s, const struct path_list *files);
 
 /* --- parts of the document of a Service --- */

@@ -17,12 +17,14 @@ static json_t *change_json(const json_t *change)
             json_array_append(addresses, address);
     }
     status_history_cause(&cause, change);
-    return json_pack("{s:I, s:s, s:s, s:o, s:s, s:s, s:o}", "timeMs",
+    return json_pack("{s:I, s:s, s:s, s:o, s:s, s:s, s:o, s:b, s:I}", "timeMs",
                      json_integer_value(json_object_get(change, "timeMs")), "event",
                      json_member_text(change, "event"), "protocol",
                      json_member_text(change, "protocol"), "addresses", addresses, "from",
                      json_member_text(change, "from"), "to", json_member_text(change, "to"), "text",
-                     json_text(text_str(&cause)));
+                     json_text(text_str(&cause)), "isFailover",
+                     str_eq(json_member_text(change, "reason"), "silent"), "fromSinceMs",
+                     json_integer_value(json_object_get(change, "fromSinceMs")));
 }
 
 json_t *web_history_take(json_t *changes_take, const char *key)

@@ -229,5 +229,6 @@ json_t *web_attention(json_t **ret_nodes, const struct web_source *s)
     }
     for (size_t i = 0; i < s->in.manifest.assumed.count; i++)
         add_item(items, "note", "assumed: %s", s->in.manifest.assumed.items[i].message);
-    return json_pack("{s:o, s:o}", "items", items, "parts", parts);
+    return json_pack("{s:o, s:o, s:o}", "items", items, "parts", parts, "failover",
+                     failover_json(&c.failover));
 }

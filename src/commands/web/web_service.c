@@ -244,16 +244,18 @@ json_t *web_service(const struct web_source *s, const char *key)
     const char *slash = strchr(key, '/');
     int service = p != NULL && slash != NULL ? plan_find(p, namespace, slash + 1) : -1;
     struct view v;
+    json_t *history;
 
     if (service < 0)
         return NULL;
+    history = s->ops->history(s, key);
     plan_explain(&h, p, p->allocations[service].service);
     s->ops->complete(s, &h);
     v = view_of(p, (size_t)service, h.arena);
-    return json_pack("{s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "key", json_text(key),
-                     "state", state_of(s, &h), "verdict", json_text(h.verdict), "summary",
-                     report_json_verdict(h.summary, h.problem), "notes",
+    return json_pack("{s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "key",
+                     json_text(key), "state", state_of(s, &h), "verdict", json_text(h.verdict),
+                     "summary", report_json_verdict(h.summary, h.problem), "notes",
                      report_json_strings(&h.notes), "releases", json_text(h.releases), "paths",
-                     web_paths(s, &h), "steps", steps_of(&h), "history", s->ops->history(s, key),
-                     "objects", objects_of(&v, h.arena));
+                     web_paths(s, &h), "steps", steps_of(&h), "history", history, "lanes",
+                     web_timeline(history), "objects", objects_of(&v, h.arena));
 }

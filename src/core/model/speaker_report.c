@@ -95,6 +95,38 @@ static void add_unreachable(struct text *t, const struct speaker_report *r)
     text_add(t, "]");
 }
 
+static void add_failovers(struct text *t, const struct speaker_report *r)
+{
+    const size_t end = t->len + SESSIONS_ROOM;
+
+    text_add(t, ",\"failovers\":[");
+    for (size_t i = 0; i < r->failover_count; i++) {
+        const struct failover_part *p = &r->failovers[i];
+        json_t *o =
+            json_pack("{s:o, s:o, s:I, s:b, s:I, s:I, s:I, s:b}", "node", json_text(p->node), "by",
+                      json_text(p->by), "timeMs", (json_int_t)p->at_ms, "silent", p->is_silent,
+                      "silentMs", (json_int_t)p->silent_ms, "addresses", (json_int_t)p->addresses,
+                      "connections", (json_int_t)p->connections, "partial", p->is_partial);
+
+        if (p->silent_ms < 0)
+            json_object_del(o, "silentMs");
+        if (!add_take(t, i > 0 ? "," : "", o, end))
+            break;
+    }
+    text_add(t, "]");
+}
+
+static void add_survival(struct text *t, const struct speaker_report *r)
+{
+    if (r->protection_obstacle != NULL)
+        (void)add_take(t, ",\"protection\":", json_text(r->protection_obstacle),
+                       t->len + TEXT_ROOM);
+    if (r->slow_timeout_ms > 0)
+        text_printf(t, ",\"slowTimeoutMs\":%" PRId64, r->slow_timeout_ms);
+    if (r->failover_count > 0)
+        add_failovers(t, r);
+}
+
 static void add_strings(struct text *t, const char *key, const struct string_list *list)
 {
     size_t end = t->len + STRINGS_ROOM, i = 0;
@@ -168,6 +200,7 @@ char *speaker_report_encode(const struct speaker_report *r)
         add_sessions(&t, r);
     if (r->resolved_count > 0)
         add_resolved(&t, r);
+    add_survival(&t, r);
     add_findings(&t, r);
     if (r->history != NULL && strlen(r->history) <= SPEAKER_HISTORY_MAX)
         text_printf(&t, ",\"history\":%s", r->history);
@@ -247,6 +280,31 @@ static void decode_unreachable(struct speaker_report *r, const json_t *list, str
     }
 }
 
+static void decode_failovers(struct speaker_report *r, const json_t *list, struct arena *a)
+{
+    struct failover_part *all = arena_calloc(a, json_array_size(list), sizeof(*all));
+
+    r->failovers = all;
+    r->failover_count = json_array_size(list);
+    for (size_t i = 0; i < r->failover_count; i++) {
+        const json_t *item = json_array_get(list, i);
+        const json_int_t at_ms = json_integer_value(json_object_get(item, "timeMs"));
+
+        all[i] = (struct failover_part){
+            .node = copy_of(json_object_get(item, "node"), "", a),
+            .by = copy_of(json_object_get(item, "by"), "", a),
+            .at_ms = at_ms > 0 ? at_ms : 0,
+            .silent_ms = json_object_get(item, "silentMs") != NULL
+                             ? (int64_t)json_member_number(item, "silentMs", UINT32_MAX)
+                             : -1,
+            .addresses = json_member_number(item, "addresses", UINT32_MAX),
+            .connections = json_member_number(item, "connections", UINT32_MAX),
+            .is_silent = json_is_true(json_object_get(item, "silent")),
+            .is_partial = json_is_true(json_object_get(item, "partial")),
+        };
+    }
+}
+
 static void decode_lists(struct speaker_report *r, const json_t *o, struct arena *a)
 {
     const json_t *list = json_object_get(o, "findings"), *item;
@@ -303,11 +361,14 @@ bool speaker_report_decode(struct speaker_report *ret, const char *text, struct 
         .awaits_peer = !json_is_boolean(json_object_get(o, "awaitsPeer")) ? TRI_ABSENT
                        : json_is_true(json_object_get(o, "awaitsPeer"))   ? TRI_TRUE
                                                                           : TRI_FALSE,
+        .protection_obstacle = copy_of(json_object_get(o, "protection"), NULL, a),
+        .slow_timeout_ms = json_member_number(o, "slowTimeoutMs", UINT32_MAX),
         .rules_obstacle = copy_of(json_object_get(o, "rulesObstacle"), NULL, a),
         .diversion_obstacle = copy_of(json_object_get(o, "diversionObstacle"), NULL, a),
         .steering_obstacle = copy_of(json_object_get(o, "steeringObstacle"), NULL, a),
     };
     decode_lists(ret, o, a);
+    decode_failovers(ret, json_object_get(o, "failovers"), a);
     decode_unreachable(ret, json_object_get(o, "unreachable"), a);
     decode_sessions(ret, json_object_get(o, "sessionsDown"), a);
     decode_resolved(ret, json_object_get(o, "resolved"), a);

@@ -9,7 +9,9 @@
  *      "unreachable": [{"network": "192.0.2.240/32", "port": 80}], "keptOut": true,
  *      "lastResort": ["eth1"], "left": ["192.0.2.13"], "otherKey": true,
  *      "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle": "...", "forwarding": "",
- *      "awaitsPeer": true,
+ *      "awaitsPeer": true, "protection": "", "slowTimeoutMs": 3000,
+ *      "failovers": [{"node": "elm", "by": "oak", "timeMs": 1797861727000, "silent": true,
+ *                     "silentMs": 400, "addresses": 2, "connections": 48, "partial": false}],
  *      "diversionObstacle": "...", "avoided": ["fir"], "undiverted": ["default/media"],
  *      "unsteered": ["default/mail"], "steeringObstacle": "...",
  *      "refuseIPv4": [], "refuseIPv6": ["tor"], "withoutBFD": ["tor"], "ipvs": false,
@@ -53,6 +55,18 @@ struct resolved_peer {
     uint32_t asn;              /* the local one */
 };
 
+enum { FAILOVER_SPAN_MS = 30000 }; /* records of one failover are at most this far apart */
+
+/* What the node `by` has taken over when it lost `node`. */
+struct failover_part {
+    const char *node, *by;
+    int64_t at_ms;     /* since 1970 UTC */
+    int64_t silent_ms; /* until the IPs had moved; -1: unknown */
+    int64_t addresses, connections;
+    bool is_silent;  /* `node` has failed, as opposed to shutting down */
+    bool is_partial; /* the history was too short for all of it */
+};
+
 struct speaker_report {
     const char *pod_uid;       /* "": not known */
     const char *version;       /* "" or NULL: not known */
@@ -69,7 +83,13 @@ struct speaker_report {
     const char *diversion_obstacle;       /* why only --avoid-dead-nodes has none; or NULL */
     const char *forwarding_obstacle;      /* of --forward-connections; "": active; NULL: off */
     enum tri awaits_peer;                 /* another node causes that obstacle */
-    struct string_list avoided;           /* nodes whose endpoints get no new connections from it */
+    /* Why connections would not survive a node's death; "": they would. NULL: forwarding is off, or
+     * the release does not report it. */
+    const char *protection_obstacle;
+    int64_t slow_timeout_ms; /* this node's failure timeout; 0: it is the fast one */
+    const struct failover_part *failovers;
+    size_t failover_count;
+    struct string_list avoided;    /* nodes whose endpoints get no new connections from it */
     struct string_list undiverted; /* "namespace/name": Services that are too large for that */
     struct string_list unsteered;  /* Services that it announces, but can neither serve nor steer */
     const char *steering_obstacle; /* the reason for one of them */

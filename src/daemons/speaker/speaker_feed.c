@@ -692,6 +692,37 @@ static void each_own_address(const void *arg, void (*fn)(void *fn_arg, struct ip
     }
 }
 
+struct address_walk {
+    const char *service;
+    service_address_fn fn;
+    void *arg;
+};
+
+static void pass_address(void *arg, struct ip ip)
+{
+    const struct address_walk *w = arg;
+
+    w->fn(w->arg, w->service, ip);
+}
+
+static void each_service_address(const void *arg, service_address_fn fn, void *fn_arg)
+{
+    const struct speaker *sp = arg;
+
+    MAP_EACH (&sp->services.by_key, e) {
+        const struct speaker_service *s = e->value;
+
+        if (part_index(s->key) == 0 && service_record_has_class(s->record, sp->options->lb_class))
+            service_record_each_address(s->record, pass_address,
+                                        &(struct address_walk){s->key, fn, fn_arg});
+    }
+}
+
+static void on_recorded(void *arg)
+{
+    findings_changed(arg, true);
+}
+
 static void each_of_slice(const struct endpoint_slice *slice,
                           void (*fn)(void *fn_arg, struct ip ip, const char *node), void *fn_arg)
 {
@@ -773,6 +804,8 @@ void speaker_feed_init(struct speaker *sp)
         .view = fill_view,
         .each_address = each_address,
         .each_own_address = each_own_address,
+        .each_service_address = each_service_address,
+        .recorded = on_recorded,
         .each_endpoint = each_endpoint,
         .node_of_pod = node_of_pod,
         .world = world_of,

@@ -15,6 +15,7 @@
 #include "netfilter/node_proxy.h"
 #include "relay/relay.h"
 #include "status/history_reply.h"
+#include "status/survival_report.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -314,6 +315,7 @@ static void publish(void *arg)
 
     (void)update_errors(sp); /* an unchanged report is not written */
     collect(&c, &r, sp);
+    survival_report_fill(&r, sp->announcer, a);
     text = speaker_report_encode(&r);
     sp->findings.had_silent |= c.count > 0 && cause_outcome(c.findings[0].cause) == OUTCOME_FAILS;
     annotate_silent(sp, &c);

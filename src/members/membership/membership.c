@@ -145,9 +145,16 @@ void membership_set_forwarding(struct membership *m, bool is_active)
     int64_t default_ns =
         is_active || !o->outlives_speaker ? FAST_AUTO_TIMEOUT_NS : FAST_AUTO_CAUTIOUS_NS;
 
+    m->timeout_ns = o->min_timeout_ns > 0 ? o->min_timeout_ns : default_ns;
     if (m->heartbeat != NULL)
-        heartbeat_session_request_timeout(m->heartbeat,
-                                          o->min_timeout_ns > 0 ? o->min_timeout_ns : default_ns);
+        heartbeat_session_request_timeout(m->heartbeat, m->timeout_ns);
+}
+
+int64_t membership_timeout_ns(const struct membership *m)
+{
+    const struct fast_detect *fast = &m->options.fast;
+
+    return fast->is_auto ? m->timeout_ns : (2 * fast->count + 1) * fast->interval_ns / 2;
 }
 
 /* --- the health of this node and of its peers --- */

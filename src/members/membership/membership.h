@@ -155,6 +155,8 @@ struct membership_peer {
 };
 /* Why fast detection is not in effect, a constant; NULL: it is. */
 const char *membership_fast_obstacle(const struct membership *m);
+/* With fast detection, the others miss this node after that long a silence. */
+int64_t membership_timeout_ns(const struct membership *m);
 bool membership_has_fast(const struct membership *m); /* it is switched on */
 
 typedef void (*membership_peer_fn)(const struct membership_peer *p, void *arg);

@@ -11,6 +11,7 @@ struct membership {
     struct membership_options options;
     struct gossip_session *gossip;
     struct heartbeat_session *heartbeat; /* NULL: no fast detection */
+    int64_t timeout_ns;                  /* the last one requested from it */
     struct roster *roster;
     struct kernel_probes *probes;
     struct self_health self;

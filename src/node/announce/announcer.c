@@ -805,6 +805,7 @@ void announcer_stop(struct announcer *a)
 {
     med_failover_done(&a->med);
     a->relay = relay_free(a->relay);
+    adoption_log_done(&a->adoptions);
     a->path_mtu = path_mtu_free(a->path_mtu);
     a->handover = handover_free(a->handover);
     a->proxies = proxy_health_free(a->proxies);

@@ -32,6 +32,7 @@ enum announce_change {
     ANNOUNCE_ENDS,
 };
 
+typedef void (*service_address_fn)(void *arg, const char *service, struct ip ip);
 typedef void (*announced_fn)(void *arg, const struct announced *s, const char *service);
 
 /* Callbacks from the core to a feed. They may call only the query functions of the core. */
@@ -67,6 +68,10 @@ struct announce_feed {
     void (*each_address)(const void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg);
     /* The same without Services of other classes. Only connection forwarding needs it. */
     void (*each_own_address)(const void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg);
+    /* The same with the name of the Service. For forwarding, too. */
+    void (*each_service_address)(const void *arg, service_address_fn fn, void *fn_arg);
+    /* The history has new entries that no evaluation has caused. For forwarding, too. */
+    void (*recorded)(void *arg);
     /* The endpoints of those Services, each with its node. For forwarding, too. */
     void (*each_endpoint)(const void *arg, void (*fn)(void *fn_arg, struct ip ip, const char *node),
                           void *fn_arg);

@@ -2,6 +2,7 @@
 /* Shared by the files announcer*.c. */
 #pragma once
 
+#include "announce/adoption_log.h"
 #include "announce/announcer.h"
 #include "announce/drain_clock.h"
 #include "announce/handover.h"
@@ -52,6 +53,7 @@ struct announcer {
     struct med_failover med;
     struct shutdown shutdown;
     struct moves moves;
+    struct adoption_log adoptions;
     struct pool_links pool_links;
     struct path_mtu *path_mtu;           /* NULL: off */
     struct address_rules *address_rules; /* NULL: off */

@@ -138,6 +138,11 @@ void announcer_choose_timeout(struct announcer *a)
     membership_set_forwarding(a->membership, is_safe);
 }
 
+static void on_adopted(void *arg, const char *node, struct ip ip, size_t count)
+{
+    adoption_log_add(&((struct announcer *)arg)->adoptions, node, ip, count);
+}
+
 void announcer_open_relay(struct announcer *a, void (*changed)(void *arg))
 {
     const struct relay_options how = {
@@ -155,9 +160,11 @@ void announcer_open_relay(struct announcer *a, void (*changed)(void *arg))
         .node_of_pod = node_of_pod,
         .stands_aside = stands_aside,
         .changed = changed,
+        .adopted = on_adopted,
         .arg = a,
     };
 
+    adoption_log_init(&a->adoptions, a->options.base, &a->moves, a->feed);
     if (a->options.forwards_connections && a->membership != NULL)
         a->relay = relay_new(&how);
 }

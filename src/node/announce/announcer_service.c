@@ -8,6 +8,7 @@
 #include "relay/relay.h"
 
 #include <stdlib.h>
+#include <time.h>
 
 void announcer_tell_feed(const struct announcer *a, struct announced *s,
                          enum announce_protocol protocol, enum announce_change change)
@@ -190,6 +191,13 @@ static void drop_addresses(struct announcer *a, struct announced *s)
 
 /* --- the history --- */
 
+static void set_last_node(struct announced *s, uint32_t id)
+{
+    if (id != s->last_node)
+        s->last_node_since_s = (uint32_t)time(NULL);
+    s->last_node = id;
+}
+
 /* `ended`: why the announcement ends; NULL: it begins. */
 static void note(struct announcer *a, struct announced *s, enum announce_protocol protocol,
                  const char *ended)
@@ -201,6 +209,7 @@ static void note(struct announcer *a, struct announced *s, enum announce_protoco
         .ips = announced_ips(s),
         .ip_count = s->ip_count,
         .last_node = s->last_node,
+        .last_node_since_s = s->last_node_since_s,
     };
 
     if (a->feed->edited != NULL)
@@ -524,7 +533,7 @@ void announcer_put(struct announcer *a, struct announced *s, const struct node_v
         withdraw_all(a, s, "loadBalancerIPChanged");
     }
     if (peer != NULL) {
-        s->last_node = moves_node_id(peer, verdict->ips[0]);
+        set_last_node(s, moves_node_id(peer, verdict->ips[0]));
         end_conflict_probes(a, s);
     }
     log_conflict(a, s, verdict);
@@ -547,7 +556,7 @@ void announcer_put(struct announcer *a, struct announced *s, const struct node_v
     announcer_watch(a, s, verdict);
     defer_note(a, s, !is_settled);
     if (!is_elected || announced_by(s, ANNOUNCE_LAYER2))
-        s->last_node = moves_next_node_id(&a->moves);
+        set_last_node(s, moves_next_node_id(&a->moves));
     s->was_served = s->was_served || s->protocols != 0 || verdict->is_elsewhere ||
                     verdict->bgp_others.any || verdict->bgp_others.returning;
     a->moves.verdict = NULL;

@@ -15,6 +15,7 @@ enum {
 
 struct record {
     int64_t at_ms, silent_ms;
+    uint32_t number;
     uint16_t len; /* of the words, with a NUL after each */
     uint8_t kind, protocol;
     char words[];
@@ -24,6 +25,7 @@ struct history {
     struct record *items[HISTORY_CHANGES]; /* the oldest first; owned */
     size_t count;
     size_t used; /* bytes of the items */
+    bool has_dropped;
 };
 
 static size_t record_size(const struct record *r)
@@ -70,6 +72,7 @@ static struct record *record_new(const struct history_change *c)
     r = xcalloc(1, sizeof(*r) + HISTORY_WORDS_MAX - left);
     r->at_ms = c->at_ms;
     r->silent_ms = c->silent_ms;
+    r->number = c->number;
     r->kind = (uint8_t)c->kind;
     r->protocol = (uint8_t)c->protocol;
     r->len = (uint16_t)(HISTORY_WORDS_MAX - left);
@@ -84,7 +87,7 @@ static struct record *record_new(const struct history_change *c)
 static bool record_eq(const struct record *a, const struct record *b)
 {
     return a->at_ms == b->at_ms && a->silent_ms == b->silent_ms && a->kind == b->kind &&
-           a->protocol == b->protocol && a->len == b->len &&
+           a->protocol == b->protocol && a->number == b->number && a->len == b->len &&
            memcmp(a->words, b->words, a->len) == 0;
 }
 
@@ -100,6 +103,7 @@ static void drop_oldest(struct history *h)
 {
     h->used -= record_size(h->items[0]);
     free(h->items[0]);
+    h->has_dropped = true;
     h->count--;
     memmove(&h->items[0], &h->items[1], h->count * sizeof(h->items[0]));
 }
@@ -158,6 +162,11 @@ size_t history_count(const struct history *h)
     return h->count;
 }
 
+bool history_has_dropped(const struct history *h)
+{
+    return h->has_dropped;
+}
+
 size_t history_size(const struct history *h)
 {
     return sizeof(*h) + ALLOCATION + h->used;
@@ -175,6 +184,7 @@ struct history_change history_at(const struct history *h, size_t i)
     return (struct history_change){
         .at_ms = r->at_ms,
         .silent_ms = r->silent_ms,
+        .number = r->number,
         .kind = (enum history_kind)r->kind,
         .protocol = (enum history_protocol)r->protocol,
         .service = words[0],

@@ -24,8 +24,9 @@ enum history_kind {
     HISTORY_BEGAN, /* the node announces the addresses from then on */
     HISTORY_ENDED, /* it no longer does */
     HISTORY_ASKED, /* the probe result for another node's address changed: monitor.h */
+    HISTORY_KEPT,  /* the node has adopted connections that had entered through the other one */
 };
-enum { HISTORY_KINDS = HISTORY_ASKED + 1 };
+enum { HISTORY_KINDS = HISTORY_KEPT + 1 };
 
 enum history_protocol { HISTORY_LAYER2, HISTORY_BGP };
 enum { HISTORY_PROTOCOLS = HISTORY_BGP + 1 };
@@ -34,8 +35,11 @@ struct history_change {
     int64_t at_ms; /* since 1970 UTC, by the clock of the node */
     /* Length of the preceding outage, as far as the node can tell; -1: unknown. */
     int64_t silent_ms;
+    /* HISTORY_KEPT: of connections. HISTORY_BEGAN after a failure: since when the other node had
+     * the addresses, in seconds since 1970, because its own entry is lost. 0: unknown. */
+    uint32_t number;
     enum history_kind kind;
-    enum history_protocol protocol; /* unused for HISTORY_ASKED */
+    enum history_protocol protocol; /* only for HISTORY_BEGAN and HISTORY_ENDED */
     /* The strings are "" if unknown. Bytes other than printable ASCII become '?'. */
     const char *service;   /* "namespace/name" */
     const char *addresses; /* "192.0.2.1,2001:db8::1" */
@@ -43,7 +47,8 @@ struct history_change {
     /* The previous or next node to announce the addresses; for HISTORY_ASKED the current one. */
     const char *other;
     /* HISTORY_ENDED: why, as in the log ("notOwner"). HISTORY_BEGAN: why the other node no longer
-     * has them (moves.h). HISTORY_ASKED: the event of the log ("addressSilent"). */
+     * has them (moves.h). HISTORY_ASKED: the event of the log ("addressSilent"). HISTORY_KEPT:
+     * "silent" if the other node has failed. */
     const char *reason;
     const char *edited; /* the object whose edit led to it: "IPAddressPool metallb-system/home" */
 };
@@ -61,7 +66,8 @@ void history_add(struct history *h, const struct history_change *c);
 void history_add_heard(struct history *h, const struct history_change *c);
 
 size_t history_count(const struct history *h);
-size_t history_size(const struct history *h); /* bytes in use, up to HISTORY_BYTES */
+bool history_has_dropped(const struct history *h); /* changes, to make room */
+size_t history_size(const struct history *h);      /* bytes in use, up to HISTORY_BYTES */
 /* 0 is the oldest. The texts are valid until the history is changed. */
 struct history_change history_at(const struct history *h, size_t i);
 /* The changes of that Service, or with NULL all. */

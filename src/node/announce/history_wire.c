@@ -2,11 +2,14 @@
 #include "announce/history_wire.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define MAGIC UINT32_C(0x534c4243) /* "SLBC" */
 
-enum { LENGTH = 2, HEAD = 18, WORDS = 6 };
+enum { LENGTH = 2, HEAD = 18, WORDS = 6, NUMBER = sizeof("4294967295") };
 
 static void write_change(struct wr *w, const struct history_change *c)
 {
@@ -21,6 +24,11 @@ static void write_change(struct wr *w, const struct history_change *c)
     wr_u64(w, (uint64_t)c->silent_ms);
     for (size_t i = 0; i < WORDS; i++)
         wr_bytes(w, words[i], strlen(words[i]) + 1);
+    if (c->number > 0) {
+        char number[NUMBER];
+
+        wr_bytes(w, number, (size_t)snprintf(number, sizeof(number), "%" PRIu32, c->number) + 1);
+    }
     wr_fill16(w, length, (uint16_t)(w->len - start));
 }
 
@@ -32,7 +40,7 @@ size_t history_write(struct wr *w, const struct history *h)
     for (size_t i = history_count(h); i > 0; i--) {
         const struct history_change c = history_at(h, i - 1);
 
-        if (w->cap - w->len < LENGTH + HEAD + HISTORY_WORDS_MAX)
+        if (w->cap - w->len < LENGTH + HEAD + HISTORY_WORDS_MAX + NUMBER)
             break;
         write_change(w, &c);
         count++;
@@ -52,6 +60,15 @@ static const char *read_word(struct rd *r)
     return r->bad ? NULL : word;
 }
 
+/* 0 if the text is missing or no number. */
+static uint32_t read_number(struct rd *r)
+{
+    const char *text = r->left > 0 ? read_word(r) : NULL;
+    const unsigned long long number = text != NULL ? strtoull(text, NULL, 10) : 0;
+
+    return number <= UINT32_MAX ? (uint32_t)number : 0;
+}
+
 static int read_change(struct history_change *ret, struct rd *r)
 {
     struct history_change c = {.kind = (enum history_kind)rd_u8(r)};
@@ -68,6 +85,7 @@ static int read_change(struct history_change *ret, struct rd *r)
     }
     if (c.at_ms < 0 || c.silent_ms < -1)
         return -EBADMSG;
+    c.number = read_number(r);
     *ret = c;
     return 0;
 }

@@ -6,6 +6,7 @@
  *     ms without an answer 8 (-1: unknown), texts
  *
  * The texts are those of struct history_change in its order, printable ASCII with a NUL after each.
+ * The next text is `number` in decimal, unless that is 0.
  * Kinds, protocols and texts after these belong to later versions, and are ignored. Pure.
  */
 #pragma once

@@ -220,6 +220,8 @@ static const char *note_begin(struct moves *m, const struct move *v, struct hist
         c.reason = why_lost(m, v, c.other, &c.silent_ms);
     else
         c.reason = has_just_joined(m, v) ? "joined" : "";
+    if (str_eq(c.reason, "silent"))
+        c.number = v->last_node_since_s;
     m->was_cut_off = m->was_cut_off || str_eq(c.reason, CUT_OFF);
     add(m, v, c);
     return c.reason;
@@ -376,6 +378,21 @@ void moves_asked(struct moves *m, const char *service, uint32_t last_node,
     }
     c.other = name_of_last_node(m, &v);
     add(m, &v, c);
+}
+
+void moves_kept(struct moves *m, const char *service, struct ip ip, const char *node, size_t count)
+{
+    bool has_left = false;
+    int64_t silent_ns;
+    const bool has_failed = membership_loss(m->membership, node, &has_left, &silent_ns) &&
+                            !has_left && membership_self(m->membership).state != SELF_ISOLATED;
+
+    add(m, &(struct move){.service = service, .ips = &ip, .ip_count = 1, .edited = ""},
+        (struct history_change){.kind = HISTORY_KEPT,
+                                .silent_ms = -1,
+                                .number = (uint32_t)count,
+                                .other = node,
+                                .reason = has_failed ? "silent" : ""});
 }
 
 void moves_heard(struct moves *m, const uint8_t *bytes, size_t len)

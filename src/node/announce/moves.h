@@ -62,6 +62,7 @@ struct move {
     size_t ip_count;
     const char *edited; /* the object whose edit led to the decision; "": none, or unknown */
     uint32_t last_node; /* moves_node_id of the previous decision; 0: no node */
+    uint32_t last_node_since_s; /* since 1970; 0: unknown */
 };
 
 /* Hashes the node that announces the address by Layer 2; 0 if `node` is NULL. */
@@ -84,5 +85,7 @@ bool moves_add_fault(struct text *t, const struct moves *m, const struct move *m
 /* Records that an address of another node stopped or resumed answering. */
 void moves_asked(struct moves *m, const char *service, uint32_t last_node,
                  const struct monitor_change *change);
+/* Records that this node has adopted connections that had entered through `node`. */
+void moves_kept(struct moves *m, const char *service, struct ip ip, const char *node, size_t count);
 /* Merges the history that another member sent at shutdown (history_wire.h). */
 void moves_heard(struct moves *m, const uint8_t *bytes, size_t len);

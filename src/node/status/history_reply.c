@@ -14,6 +14,7 @@ static const char *const events[HISTORY_KINDS] = {
     [HISTORY_BEGAN] = "began",
     [HISTORY_ENDED] = "ended",
     [HISTORY_ASKED] = "asked",
+    [HISTORY_KEPT] = "kept",
 };
 
 static const char *const protocols[HISTORY_PROTOCOLS] = {
@@ -46,16 +47,21 @@ static json_t *change_report(const struct history_change *c)
     json_t *o = json_pack("{s:I, s:s, s:s, s:s, s:o}", "timeMs", (json_int_t)c->at_ms, "event",
                           events[c->kind], "node", c->node, "service", c->service, "addresses",
                           addresses_of(c->addresses));
+    const bool is_move = c->kind == HISTORY_BEGAN || c->kind == HISTORY_ENDED;
 
-    if (c->kind != HISTORY_ASKED)
+    if (is_move)
         put(o, "protocol", protocols[c->protocol]);
     put(o, "from", c->kind == HISTORY_ENDED ? c->node : c->other);
-    if (c->kind != HISTORY_ASKED)
+    if (is_move)
         put(o, "to", c->kind == HISTORY_ENDED ? c->other : c->node);
     put(o, "reason", c->reason);
     put(o, "edited", c->edited);
     if (c->silent_ms >= 0)
         json_object_set_new(o, "silentMs", json_integer(c->silent_ms));
+    if (c->kind == HISTORY_KEPT)
+        json_object_set_new(o, "connectionsKept", json_integer(c->number));
+    else if (c->number > 0)
+        json_object_set_new(o, "fromSinceMs", json_integer((json_int_t)c->number * 1000));
     return o;
 }
 

@@ -6,6 +6,7 @@ lib_status = static_library('status',
     'history_reply.c',
     'path_reply.c',
     'relay_status.c',
+    'survival_report.c',
   ),
   dependencies: [announce],
   include_directories: src_inc)

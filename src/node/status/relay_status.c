@@ -70,10 +70,11 @@ static json_t *protection_status(const struct relay *relay)
                                   json_pack("{s:I, s:s}", "count", (json_int_t)s.connections[r],
                                             "reason", handoff_result_text(r)));
     }
-    return json_pack("{s:b, s:I, s:I, s:o, s:I, s:I}", "active", true, "protected",
+    return json_pack("{s:b, s:I, s:I, s:o, s:I, s:I, s:I, s:I}", "active", true, "protected",
                      (json_int_t)s.connections[HANDOFF_OK], "unprotected",
                      (json_int_t)count_unprotected(&s), "reasons", reasons, "shadows",
-                     (json_int_t)s.kept, "adopted", (json_int_t)s.adopted);
+                     (json_int_t)s.kept, "adopted", (json_int_t)s.adopted, "failed",
+                     (json_int_t)s.failed, "givenBack", (json_int_t)s.given_back);
 }
 
 json_t *relay_status(const struct announcer *a)
@@ -122,6 +123,19 @@ static void emit_connections(struct exposition *x, unsigned which, const void *o
                     {"state", "unprotected"});
 }
 
+static void emit_adoptions(struct exposition *x, unsigned which, const void *owner)
+{
+    struct shadows_report s;
+
+    (void)which;
+    if (relay_shadows(owner) == NULL)
+        return;
+    s = shadows_report(relay_shadows(owner));
+    exposition_uint(x, s.adopted, {"result", "adopted"});
+    exposition_uint(x, s.failed, {"result", "failed"});
+    exposition_uint(x, s.given_back, {"result", "given_back"});
+}
+
 static const struct metric_family families[] = {
     {"steellb_forwarding_active", METRIC_GAUGE,
      "1 if this node can forward connections to all live speakers that may announce its pools.",
@@ -134,6 +148,10 @@ static const struct metric_family families[] = {
      "Long TCP connections that have entered through this node: protected against its death, "
      "unprotected, or with a local Pod.",
      emit_connections, 0},
+    {"steellb_forwarding_adoptions_total", METRIC_COUNTER,
+     "Connections to this node's Pods whose entry node was lost: adopted, failed, or given back "
+     "when it returned.",
+     emit_adoptions, 0},
 };
 
 struct metric_group relay_metrics_group(const struct relay *r)

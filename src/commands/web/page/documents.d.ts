@@ -44,6 +44,8 @@ export interface Attention {
   items: { level: "problem" | "warning" | "note"; text: string; summary?: Summary }[];
   /** The lines of `status`: controller, speakers, gossip, fast detection. */
   parts: { part: string; text: string; isProblem: boolean }[];
+  /** The latest one of the last day. */
+  failover?: { timeMs: number; text: string } | null;
 }
 
 /** Sorted by name. */
@@ -162,6 +164,7 @@ export interface Service {
   steps: Step[];
   /** Oldest first. Null: files have none. */
   history: Change[] | null;
+  lanes: Lane[];
   /** The Service, its pool, and their advertisements and peers, each with the fields that count. `origin`: "FILE:LINE", or "". */
   objects: { kind: string; name: string; origin: string; fields: { name: string; value: string }[] }[];
 }
@@ -205,11 +208,18 @@ export interface Step {
   isDetail: boolean;
 }
 
+/** A row of the time axis. A bar begins at 0 if the history does not have its beginning. */
+export interface Lane {
+  name: string;
+  bars: { fromMs: number; toMs?: number }[];
+  marks: Change[];
+}
+
 export interface Change {
   timeMs: number;
-  /** "asked": the result of a probe has changed. */
-  event: "began" | "ended" | "asked";
-  /** "" for "asked". */
+  /** "asked": the result of a probe has changed. "kept": connections were adopted, and no move is recorded for that. */
+  event: "began" | "ended" | "asked" | "kept";
+  /** "" for "asked" and "kept". */
   protocol: "layer2" | "bgp" | "";
   addresses: string[];
   /** Nodes, or "". */
@@ -217,6 +227,10 @@ export interface Change {
   to: string;
   /** The cause, or "". */
   text: string;
+  /** The node `from` has failed. */
+  isFailover: boolean;
+  /** Since when that node had the IPs; 0: unknown. */
+  fromSinceMs: number;
 }
 
 // --- `POST what-if` ---

@@ -2,7 +2,7 @@
 // The first view: totals, problems, the map, pools and peers.
 import { h } from "./dom.js";
 import { filteredRows, isFiltered, needsAttention } from "./filter.js";
-import { count, number } from "./format.js";
+import { count, number, time } from "./format.js";
 import { mapSection } from "./map.js";
 import { MEANINGS, STATE_TONES, badge, capped, heading, icon, labelled, notice, prose, serviceLink, stateWord } from "./parts.js";
 import { peersSection } from "./peers.js";
@@ -14,6 +14,7 @@ import { isPrediction, old, store } from "./store.js";
 /** @typedef {import("./documents.js").Row} Row */
 
 const ROWS = 6;
+const DAY_MS = 24 * 3600 * 1000;
 
 const items = (/** @type {string} */ level) => store.attention.items.filter((item) => item.level === level);
 
@@ -69,6 +70,12 @@ function calm() {
   return notice("good", "ok", isPrediction() ? "These manifests have no problem." : "No problem was found.");
 }
 
+function lastFailover() {
+  const { failover } = store.attention;
+  if (!failover || Date.now() - failover.timeMs > DAY_MS) return null;
+  return notice("plain", "note", h("b", null, time(failover.timeMs)), " ", failover.text);
+}
+
 function attention() {
   const rows = filteredRows().filter(needsAttention);
   const [problems, moreProblems] = capped("problems", items("problem"), ROWS);
@@ -85,6 +92,7 @@ function attention() {
       h("li", null, notice("bad", "problem", summary?.cause ?? text, labelled("Next", summary?.next))))), moreProblems,
     h("ul", null, shown.map(group)), rows.length > ROWS && all,
     h("ul", null, warnings.map(({ text }) => h("li", null, notice("warn", "warning", text)))), moreWarnings,
+    lastFailover(),
     h("ul.parts", null, store.attention.parts.map(({ part, text, isProblem }) =>
       h("li", null, isProblem && icon("bad", "problem"), h("b", null, part), " ", isProblem ? "see above" : prose(text)))),
     notes.length > 0 && h("details", null, h("summary", null, count(items("note").length, "note")),

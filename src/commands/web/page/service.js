@@ -100,6 +100,6 @@ export function serviceView() {
       service?.releases && notice("plain", "note", service.releases),
       row && facts(row)),
     service && pathSection(service.paths),
-    service && [stepsSection(service), service.history && historySection(key, service.history), fieldsSection(service)],
+    service && [stepsSection(service), service.history && historySection(key, service.history, service.lanes), fieldsSection(service)],
   ];
 }

@@ -2,6 +2,7 @@
 /* The history of address changes, and its handover to another speaker. The test sets the time. */
 #include "announce/history.h"
 
+#include "announce/history_failovers.h"
 #include "announce/history_wire.h"
 #include "base/macro.h"
 #include "base/mem.h"
@@ -226,6 +227,59 @@ static void refuses_what_is_malformed(void **state)
     }
 }
 
+static void put_kept(struct history *h, int64_t at_ms, const char *node, uint32_t count)
+{
+    struct history_change c = change(at_ms, "a/web");
+
+    c.kind = HISTORY_KEPT;
+    c.silent_ms = -1;
+    c.node = node;
+    c.number = count;
+    history_add(h, &c);
+}
+
+static void hands_on_a_number(void **state)
+{
+    CLEANUP(history_freep) struct history *h = history_new(), *heard = history_new();
+    uint8_t bytes[2048];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+    struct rd r;
+
+    (void)state;
+    put_kept(h, START_MS, "oak", UINT32_MAX);
+    assert_int_equal(history_write(&w, h), 1);
+    r = rd_from(bytes, w.len);
+    assert_int_equal(history_read(heard, &r, START_MS), 0);
+    assert_int_equal(history_at(heard, 0).kind, HISTORY_KEPT);
+    assert_int_equal(history_at(heard, 0).number, UINT32_MAX);
+}
+
+static void sums_up_failovers(void **state)
+{
+    CLEANUP(history_freep) struct history *h = history_new();
+    struct failover_part p[HISTORY_FAILOVERS_MAX];
+
+    (void)state;
+    put(h, START_MS - FAILOVER_SPAN_MS - 1, "a/earlier");
+    put(h, START_MS, "a/web");
+    put(h, START_MS, "a/shares-its-ip");
+    put_kept(h, START_MS + 500, "oak", 40);
+    put_kept(h, START_MS + 1000, "oak", 8);
+    put_kept(h, START_MS + 2000, "fir", 50);
+    assert_int_equal(history_failovers(p, h, "oak"), 3);
+    assert_string_equal(p[0].node, "elm");
+    assert_true(p[0].addresses == 1 && p[0].connections == 48 && p[0].silent_ms == 400);
+    assert_true(p[0].is_silent && !p[0].is_partial);
+    assert_true(p[1].addresses == 1 && p[1].connections == 0);
+    assert_string_equal(p[2].by, "fir");
+    assert_true(p[2].addresses == 0 && p[2].connections == 50 && p[2].silent_ms == -1);
+
+    for (int i = 0; i < HISTORY_CHANGES; i++)
+        put(h, START_MS + 3000, "a/web");
+    assert_int_equal(history_failovers(p, h, "oak"), 1);
+    assert_true(p[0].is_partial);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -233,6 +287,7 @@ int main(void)
         cmocka_unit_test(has_printable_texts),   cmocka_unit_test(the_oldest_make_room),
         cmocka_unit_test(limits_hold),           cmocka_unit_test(joins_what_is_there),
         cmocka_unit_test(hands_on_the_newest),   cmocka_unit_test(refuses_what_is_malformed),
+        cmocka_unit_test(hands_on_a_number),     cmocka_unit_test(sums_up_failovers),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,119 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What `status` says about a node's death, before and afterwards. A mock API server has the reports of the speakers."""
+# ruff: noqa: F811
+import contextlib
+import json
+import subprocess
+import time
+import urllib.error
+import urllib.request
+
+import pytest
+
+from lab.bgp import bgp_peer
+from lab.netns import until
+from lab.one_peer import annotated
+from test_causes import IPS, VIP, cluster, server  # noqa: F401 - fixtures
+
+
+def now_ms():
+    return int(time.time() * 1000)
+
+
+def part(by, at_ms, node="elm", silent=True, **counts):
+    return {"node": node, "by": by, "timeMs": at_ms, "silent": silent, **counts}
+
+
+def parts(cluster):
+    return {line["part"]: line["text"] for line in cluster.ask("status", "-o", "json").json["parts"]}
+
+
+def test_the_last_failover_is_one_line_and_no_problem(cluster):
+    at = now_ms() - 5 * 3600_000
+    of_oak = part("oak", at, addresses=2, silentMs=380, connections=48)
+    cluster.report("oak", failovers=[of_oak, part("oak", at - 60_000, addresses=7)])
+    # It has a copy of oak's part, and has since adopted connections from a node that shut down.
+    cluster.report("fir", failovers=[part("fir", at + 60_000, "oak", False, connections=9), part("fir", at - 500, connections=50), of_oak])
+    result = cluster.ask("status")
+    line = "elm stopped responding: 2 IPs moved in 0.4 s, and 98 connections were kept"
+    assert result.status == 0 and f"{time.strftime('%H:%M', time.gmtime(at // 1000))} {line}" in " ".join(result.out.split())
+    assert cluster.ask("status", "-o", "json").json["lastFailover"] == {
+        "timeMs": at, "node": "elm", "addressesMoved": 2, "silentMs": 380, "connectionsKept": 98, "text": line}
+
+
+@pytest.mark.parametrize(("hours", "counts", "text"), [
+    (23, {"addresses": 1}, "1 IP moved"), (0, {"connections": 1}, "1 connection was kept"), (25, {"addresses": 1}, None),
+    (0, {"addresses": 900, "partial": True}, "at least 900 IPs moved")])
+def test_a_failover_claims_only_what_is_known(cluster, hours, counts, text):
+    cluster.report("oak", failovers=[part("oak", now_ms() - hours * 3600_000, **counts)])
+    found = cluster.ask("status", "-o", "json").json["lastFailover"]
+    assert (found and found["text"]) == (text and f"elm stopped responding: {text}")
+
+
+def change(event, node, at_ms, **more):
+    return {"timeMs": at_ms, "event": event, "node": node, "service": "default/web", "addresses": [VIP], "from": "elm",
+            "reason": "silent", **more}
+
+
+def test_the_timeline_has_a_move_that_only_the_dead_node_recorded(cluster, binary, tmp_path):
+    to_oak = {"protocol": "layer2", "to": "oak"}
+    cluster.report("oak", history=[change("began", "oak", 1000, **to_oak) | {"from": "", "reason": ""},
+                                   change("began", "oak", 9000, **to_oak, fromSinceMs=5000)])
+    with subprocess.Popen([binary, "web", "--no-open", "--kubeconfig", tmp_path / "kubeconfig"], stdout=subprocess.PIPE, text=True) as web:
+        def shown():
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with contextlib.suppress(urllib.error.HTTPError), opener.open(link + "service?key=default/web", timeout=30) as reply:
+                return json.load(reply)
+        try:
+            link = web.stdout.readline().strip()
+            lanes = until(shown, 30, "the Service")["lanes"]
+        finally:
+            web.kill()
+    assert {lane["name"]: lane["bars"] or [mark["timeMs"] for mark in lane["marks"]] for lane in lanes} == {
+        "oak · Layer 2": [{"fromMs": 1000, "toMs": 5000}, {"fromMs": 9000}], "elm · Layer 2": [{"fromMs": 5000, "toMs": 9000}],
+        "failovers": [9000]}
+
+
+def test_the_history_adds_up_connections_and_does_not_ask_a_lost_speaker(cluster, tmp_path):
+    (tmp_path / "kubectl").write_text(f'#!/bin/sh\necho "$*" >>{tmp_path}/asked\n')
+    (tmp_path / "kubectl").chmod(0o755)
+    kept = change("kept", "oak", 1500, connectionsKept=48)
+    cluster.report("oak", misses=["elm"], history=[change("began", "oak", 1000, protocol="layer2", to="oak", silentMs=400), kept])
+    cluster.report("fir", misses=["elm"], history=[change("kept", "fir", 900, connectionsKept=50), kept,
+                                                   *(change("kept", "fir", at, connectionsKept=3) for at in (90_000, 90_500))])
+    result = cluster.ask("status", "history")
+    assert [line.split("  ")[3:] for line in result.out.splitlines()] == [
+        ["elm -> oak", "elm is silent; unanswered for 0.4 s; 98 connections were kept"], ["elm", "elm is silent; 6 connections were kept"]]
+    asked = (tmp_path / "asked").read_text()
+    assert "speaker-oak" in asked and "speaker-elm" not in asked and "the speaker on elm is not reachable" in result.err
+
+
+def forward(cluster, **of_oak):
+    for name in IPS:
+        cluster.report(name, annotations={"steellb.io/interfaces": f"speaker-{name}\neth0 192.0.2.0/24\n! connection-forwarding"},
+                       **{"forwarding": "", "fastDetection": "", "protection": "", **(of_oak if name == "oak" else {})})
+
+
+@pytest.mark.parametrize(("of_oak", "text"), [
+    ({}, "would survive, except those to that node's Pods"), ({"ipvs": True}, "would not survive: on oak, kube-proxy uses IPVS"),
+    ({"protection": "REASON"}, "would not survive: on oak, REASON"),
+    ({"protection": None}, "may not survive: oak runs an earlier release")])
+def test_whether_connections_would_survive(cluster, of_oak, text):
+    forward(cluster, **of_oak)
+    assert parts(cluster)["if a node dies"] == f"open connections {text}"
+    assert f"if a node dies, open connections {text}" in " ".join(cluster.ask("explain", "web", "-v").out.split())
+
+
+def test_survival_needs_forwarding_and_no_return_path(cluster):
+    forward(cluster, forwarding="no link")
+    assert parts(cluster)["if a node dies"].endswith("may not survive: forwarding is not active")
+    forward(cluster)
+    cluster.api.put("bgppeers", annotated(bgp_peer("tor", "192.0.2.254"), **{"return": "same-way"}))
+    assert "or through BGPPeer tor" in parts(cluster)["if a node dies"]
+
+
+def test_only_a_slow_failure_timeout_is_printed(cluster):
+    forward(cluster)
+    assert parts(cluster)["fast detection"] == "in effect"
+    forward(cluster, slowTimeoutMs=3000)
+    assert parts(cluster)["fast detection"] == "in effect, with a failure timeout of 3 s"
