@@ -108,9 +108,10 @@ test:
 	@echo 'make test takes up to ten minutes on two cores. It will'
 	@echo '  - check for a compiler, libraries, pytest, FRR, BIRD and tshark; as root on Debian, install what is missing'
 	@echo '  - build the program and its unit tests in build/'
-	@echo "  - fetch Kubernetes, etcd and talosctl from conda-forge, 800 MB in $${XDG_CACHE_HOME:-$$HOME/.cache}"
+	@echo "  - fetch Kubernetes and etcd from conda-forge, 700 MB in $${XDG_CACHE_HOME:-$$HOME/.cache}"
 	@echo '  - run the unit tests, the plan cases, the simulation and the tests of the command line'
-	@echo '  - test Layer 2, BGP and BFD in network namespaces, and controller and speakers on a real API server'
+	@echo '  - test Layer 2, BGP, BFD and the survival of connections in network namespaces'
+	@echo '  - test the controller and the speakers on a real API server'
 	@echo 'Without root, the network tests run in a user namespace, and tests that need root are listed as skipped.'
 	@echo 'The output of each suite is kept in build/test-logs. make test-all runs what CI runs.'
 	@tools/deps build suites peers

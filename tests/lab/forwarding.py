@@ -8,6 +8,8 @@ import struct
 import subprocess
 import time
 
+import pytest
+
 from lab import lan
 from lab.api_server import ApiServer
 from lab.folder import NAMESPACE, PATIENCE, ask, binary, endpoints, l2_advertisement, node, pool, service
@@ -107,6 +109,8 @@ class Site(Wires):
 
     def __init__(self, net, names, build_lan=lan.build_lan):
         build_lan(net, names)
+        if "not permitted" in net.run("lan", "nft", "--check", "table ip t { chain c { ip ttl set 1; }; }", check=False):
+            pytest.skip("connection forwarding needs root here, because this kernel lets no rule change a packet in a user namespace")
         super().__init__(net, names)
         self.processes = {}
         with InNamespace(net._name("client")):
