@@ -2,8 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Plays the same random events on two clusters with real kubelets: one with the chart's defaults, and one with speaker.netAdmin=false.
 
-    bench/differential.py                                       30 minutes with a new seed
-    bench/differential.py --seed 7 --events migrate,reboot      only these events, in this order
+    bench/differential.py                                                   30 minutes with a new seed
+    bench/differential.py --seed 7 --events migrate,stall_node+pause_node   only these two rounds, in this order
+    bench/differential.py --mild --clients 24                               over 1,000 long connections, and no node dies
 
 The exit status is 1 if a connection breaks, hangs or gets another's data only with the defaults, or if the defaults lose a long
 connection whose Pod lives. These faults go to stdout, and the events go to stderr.
@@ -38,8 +39,14 @@ from lab import images, runtime
 from lab.kubelets import Lab
 
 SIDES = {"defaults": "steellb", "control": "no-netadmin"}
+END = "end"
 EXAMPLES = 3  # connections that are printed for each Service and kind of client
 Pipe = multiprocessing.connection.Connection
+
+
+def rounds(text: str) -> list[str]:
+    names_from([*Events.WEIGHTS])(text.replace("+", ","))
+    return text.split(",")
 
 
 def parse_options() -> argparse.Namespace:
@@ -47,18 +54,20 @@ def parse_options() -> argparse.Namespace:
     ap.epilog = "events: " + " ".join(Events.WEIGHTS)
     ap.add_argument("--seed", type=int, default=random.randrange(10**6), help="selects the events; random by default")
     ap.add_argument("--minutes", type=positive, default=30)
-    ap.add_argument("--events", type=names_from([*Events.WEIGHTS]), help="play these once, instead of random ones")
+    ap.add_argument("--events", type=rounds, help="play these once, instead of random ones; + joins events to one round")
+    ap.add_argument("--mild", action="store_true", help="only restarts, stalls and withdrawals")
+    ap.add_argument("--set", action="append", default=[], metavar="KEY=VALUE", help="a value for the chart, on both sides")
     ap.add_argument("--clients", type=positive, default=12, help="for each Service and kind of client")
     ap.add_argument("--ipv6", action="store_true", help="dual-stack nodes and IPv6 Services")
     ap.add_argument("--proxy-mode", default="nftables", choices=("nftables", "iptables"))
     ap.add_argument("--image", type=pathlib.Path, help="an archive from `make image`; the program of --steellb replaces its own")
     ap.add_argument("--logs", type=pathlib.Path, metavar="FOLDER", help="save the Pods' logs, and all failures of both sides")
-    ap.set_defaults(services=0, annotation=[], set=[])
+    ap.set_defaults(services=0, annotation=[])
     return ap.parse_args()
 
 
 def run_side(side: str, folder: str, options: argparse.Namespace, pipe: Pipe) -> None:
-    """Runs in a process of its own. It answers each name of an event with the outcome, until the pipe is closed."""
+    """Runs in a process of its own. It answers each round with the outcome. END is the last one."""
     with contextlib.redirect_stdout(sys.stderr), Lab(lambda target: shutil.copytree(folder, target, dirs_exist_ok=True), with_ours=False,
                                                      proxy_mode=options.proxy_mode, dual_stack=options.ipv6) as lab:
         cluster = Cluster(lab, Layout(3), options)
@@ -66,15 +75,19 @@ def run_side(side: str, folder: str, options: argparse.Namespace, pipe: Pipe) ->
         site = Site(cluster)
         cluster.install(SIDES[side])
         site.add_services()
-        client = Client(lab.net._name("user"), site.titles, site.sources, options.clients)
+        client = Client(lab.net._name("user"), site.titles, site.sources, options.clients,
+                        dormant=[ip for ip in site.titles if ip not in site.vm_ips])
         events = Events(site, client, options.seed, forwards=side == "defaults")
         with client, contextlib.suppress(EOFError, BrokenPipeError):
             client.check()
             failures, answers = client.take_results()
             assert not failures, f"the clients fail before the first event: {failures[:EXAMPLES]}"
             pipe.send(Outcome("start", answers=answers))
+            began = time.monotonic()
             while True:
-                outcome = events.play(pipe.recv())
+                names = pipe.recv()
+                outcome = events.finish() if names == END else events.play(names)
+                outcome.lasting = len(client.long_flows(opened_before=began))
                 if options.logs:
                     save_logs(lab.folder, options.logs / side)
                     with open(options.logs / side / "failures.log", "a") as log:
@@ -96,12 +109,15 @@ def started(side: str, folder: str, options: argparse.Namespace) -> typing.Itera
         process.join()
 
 
-def schedule(options: argparse.Namespace) -> typing.Iterable[str]:
-    """Shuffles the events like a deck of cards, so that a run plays each of them."""
-    deck, end = [*collections.Counter(Events.WEIGHTS).elements()], time.monotonic() + 60 * options.minutes
+def schedule(options: argparse.Namespace) -> typing.Iterator[str]:
+    """Shuffles the events like a deck of cards, so that a run plays each of them. A round has up to three."""
+    deck, end = [*collections.Counter(Events.MILD if options.mild else Events.WEIGHTS).elements()], time.monotonic() + 60 * options.minutes
     shuffler = random.Random(options.seed)
     shuffled = itertools.chain.from_iterable(shuffler.sample(deck, len(deck)) for _ in itertools.count())
-    return options.events or itertools.takewhile(lambda _: time.monotonic() < end, shuffled)
+    yield from options.events or ()
+    while not options.events and time.monotonic() < end:
+        yield "+".join(itertools.islice(shuffled, shuffler.choice((1, 2, 2, 3))))
+    yield END
 
 
 def summary(outcome: Outcome) -> str:
@@ -111,7 +127,7 @@ def summary(outcome: Outcome) -> str:
 
 
 def report(heading: str, defaults: Outcome, control: Outcome) -> int:
-    """Prints the faults of one event, and returns their number."""
+    """Prints the faults of one round, and returns their number."""
     say(f"{heading}: defaults: {summary(defaults)}; control: {summary(control)}")
     groups = collections.defaultdict(list)
     for reason, failure in faults(defaults, control):
@@ -141,8 +157,10 @@ def main() -> int:
         for number, name in enumerate(schedule(options), 1):
             for pipe in pipes:
                 pipe.send(name)
-            count += report(f"seed {options.seed}, event {number} ({name})", *(pipe.recv() for pipe in pipes))
-            played[name] += 1
+            defaults, control = (pipe.recv() for pipe in pipes)
+            count += report(f"seed {options.seed}, round {number} ({name})", defaults, control)
+            played.update(name.split("+") if name != END else [])
+    print(f"Connections that lasted for the whole run: {defaults.lasting} with the defaults, and {control.lasting} in the control.")
     print("Events: " + ", ".join(f"{name} ({times})" for name, times in played.most_common()) + ".")
     print(f"Seed {options.seed}: {count} faults in {played.total()} events.")
     return int(count > 0)

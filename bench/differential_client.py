@@ -18,6 +18,7 @@ from lab.netns import InNamespace
 TICK_S = 0.05
 HANG_S = 10
 KINDS = ("busy", "idle", "receiving", REUSING)
+DORMANT = "dormant"
 PAUSES_S = {"busy": 0.5, REUSING: 0.3}  # between an answer and the next request
 REUSED_PORTS = range(10000, 32000)  # below those that the kernel picks
 KEEPALIVE = {socket.TCP_KEEPIDLE: 3, socket.TCP_KEEPINTVL: 3, socket.TCP_KEEPCNT: 100}
@@ -32,6 +33,7 @@ class Slot:
     ip: str
     kind: str
     source: tuple[str, int]
+    is_lasting: bool = False  # its connection is replaced only after a failure
     is_wanted: bool = True  # it connects when `due`
     due: float = 0
     waits_since: float | None = None
@@ -48,15 +50,18 @@ class Client:
     """Runs in a thread during a `with` block.
 
     A busy client sends two requests a second, and an idle one only in check(). A receiving one sends a single request, and then gets a
-    line every second. A port-reusing one sends two requests, lets the Pod close the connection, and connects again from the same port."""
+    line every second. A port-reusing one sends two requests, lets the Pod close the connection, and connects again from the same port.
+    A dormant one sends only at the start and at the end, so its conntrack entries age. It never connects again."""
 
-    def __init__(self, namespace: str, services: dict[str, str], sources: list[str], count: int):
-        """`services` has titles by IP. Each of them gets `count` clients of each kind."""
+    def __init__(self, namespace: str, services: dict[str, str], sources: list[str], count: int, dormant: typing.Iterable[str] = ()):
+        """`services` has titles by IP. Each of them gets `count` clients of each kind, of which a third are lasting. The IPs in
+        `dormant` also get `count` dormant ones."""
         self.namespace, self.selector, self.lock = namespace, selectors.DefaultSelector(), threading.Lock()
         self.stop, self.thread, self.serial = threading.Event(), threading.Thread(target=self._run), itertools.count()
         self.ports, addresses = itertools.cycle(REUSED_PORTS), itertools.cycle(sources)
-        self.slots = [Slot(title, ip, kind, (next(addresses), next(self.ports) if kind == REUSING else 0))
-                      for ip, title in services.items() for kind in KINDS for _ in range(count)]
+        self.slots = [Slot(title, ip, kind, (next(addresses), next(self.ports) if kind == REUSING else 0), is_lasting=i % 3 == 0)
+                      for ip, title in services.items() for kind in KINDS for i in range(count)]
+        self.slots += [Slot(services[ip], ip, DORMANT, (next(addresses), 0), is_lasting=True) for ip in dormant for _ in range(count)]
         self.unproven: dict[Slot, float] = {}  # the deadlines of a check
         self.ended: set[str] = set()  # Pods that the current event has ended
         self.failures: list[Failure] = []
@@ -72,13 +77,15 @@ class Client:
         for slot in self.slots:
             self._close(slot)
 
-    def check(self) -> None:
-        """Waits until each client has had an answer or has failed. Call it only when the Services should work.
+    def check(self, wakes: bool = False) -> None:
+        """Waits until each client has had an answer or has failed. Call it only when the Services should work. `wakes` includes the
+        dormant clients.
 
         TCP doubles its pause with each retransmission, so a client that is already waiting gets that much more time."""
         with self.lock:
             now = time.monotonic()
-            self.unproven = {slot: now + HANG_S + now - (slot.waits_since or now) for slot in self.slots if slot.stream or slot.is_wanted}
+            self.unproven = {slot: now + HANG_S + now - (slot.waits_since or now) for slot in self.slots
+                             if slot.is_wanted or slot.stream and (wakes or slot.kind != DORMANT)}
         while self.unproven:
             assert self.thread.is_alive(), "the client has stopped early"
             time.sleep(TICK_S)
@@ -94,8 +101,12 @@ class Client:
         """Replaces the long connections that have failed or were closed."""
         with self.lock:
             for slot in self.slots:
-                slot.is_wanted = not slot.stream
+                slot.is_wanted = not slot.stream and slot.kind != DORMANT
         self.check()
+
+    def long_flows(self, opened_before: float = float("inf")) -> set[Flow]:
+        with self.lock:
+            return {slot.flow for slot in self.slots if slot.stream and slot.kind != REUSING and slot.opened < opened_before}
 
     def take_results(self) -> tuple[list[Failure], int]:
         """Returns the failures and the number of answers since the last call."""
@@ -189,7 +200,7 @@ class Client:
                 self._fail(slot, Harm.HUNG, f"no answer for {now - slot.waits_since:.0f} s" if slot.waits_since else "no route")
             elif slot.is_wanted and now >= slot.due:
                 self._connect(slot, now)
-            elif slot.stream and not slot.waits_since and (now >= slot.due or slot.kind == "idle" and slot in self.unproven):
+            elif slot.stream and not slot.waits_since and (now >= slot.due or slot.kind in ("idle", DORMANT) and slot in self.unproven):
                 with self._watching(slot):
                     self._ask(slot, slot.stream, now)
 

@@ -1,56 +1,92 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The events of differential.py: those of endurance.py, and some that end Pods or disturb nodes.
+"""The events of differential.py. Their sequence depends only on the seed.
 
-To add an event, write a method that takes a node, and list it in WEIGHTS. It must draw the same random numbers on both sides, and
+To add an event, write a method that takes a node, and list it in MILD or SEVERE. It must draw the same random numbers on both sides, and
 return when the Services should work again. Before it ends a Pod, it adds the Pod's name to `client.ended`.
 """
 import contextlib
+import os
+import random
 import signal
 import socket
 import time
 import typing
 
-import endurance_events
-from clients_cluster import PROXY_S, is_running, wait
-from clients_events import BOOT_ORDERS, boot, set_failover
+from clients_cluster import LABELS, PROXY_S, is_running, wait
+from clients_events import BOOT_ORDERS, boot, processes, set_failover
 from clients_meter import say
-from differential_client import Client
+from differential_client import DORMANT, Client
 from differential_site import Site
-from differential_verdict import Outcome
+from differential_verdict import Flow, Outcome
+from lab.objects import NAMESPACE
 
+EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
+WITHDRAWALS = ("drain", "exclude", "deselect")
+GAP_S = 6  # at most, between two mild events of a round
 SETTLE_S = 2  # for the speakers and kube-proxy to react
 DEAD_S = 4  # the other nodes wait at least this long for a silent node
 PROTECTED_S = 3  # a younger connection can end with its entry node
 DEAF_S = 20  # long enough for the deaf node to consider all others dead
 SO_TIMESTAMP = 29
-RENEWED = 5  # one in so many long connections is replaced after an event, so that new Pods and paths get some
+RENEWED = 5  # one in so many long connections is replaced after a round, so that new Pods and paths get some
 
 
-class Events(endurance_events.Events):
-    WEIGHTS: typing.ClassVar = {**endurance_events.Events.WEIGHTS, "migrate": 1, "migrate_with_ip": 1, "vanish": 1, "terminate": 1,
-                                "reboot": 1, "lose_power": 2, "drain_and_reboot": 1, "deafen": 1, "timestamps": 1}
+class Events:
+    """The lasting connections use the Pods on two nodes. The third node gets a Pod only when the Services scale up."""
+
+    # The weights of the events. A mild one ends neither a node nor a Pod, so it may begin before the cluster has recovered from another.
+    MILD: typing.ClassVar = {"delete_speaker": 2, "kill_speaker": 2, "restart_speakers": 1, "stall_speaker": 2, "stall_node": 4,
+                             "withdraw_or_return": 5}
+    SEVERE: typing.ClassVar = {"scale": 2, "migrate": 1, "migrate_with_ip": 1, "vanish": 1, "terminate": 1, "pause_node": 4, "reboot": 1,
+                               "lose_power": 2, "drain_and_reboot": 1, "deafen": 1, "timestamps": 1}
+    WEIGHTS: typing.ClassVar = MILD | SEVERE
 
     def __init__(self, site: Site, client: Client, seed: int, forwards: bool):
         self.site, self.client, self.forwards, self.outcome = site, client, forwards, Outcome("start")
-        super().__init__(site.cluster, seed)
+        self.cluster, self.admin, self.random = site.cluster, site.cluster.admin, random.Random(seed)
+        self.spare, *self.serving = self.random.sample(self.cluster.nodes, len(self.cluster.nodes))
+        self.withdrawn: dict[str, str] = {}  # how, by node; this lasts during the events that follow
+        self.is_scaled_up = False
+        self.entry_nodes: dict[Flow, str] = {}  # an adoption does not change them, unless the node has really died
+        self.ever_excused: set[Flow] = set()
+        self._remove_pod("echo-" + self.spare)
+        time.sleep(2 * PROXY_S)
         self.vm = site.start_vm(self.serving[0])
         site.publish(self.vm)
         site.until_announced(self.vm)
         self._until_forwarding()
 
-    def play(self, name: str) -> Outcome:
-        node = self.random.choice(self.cluster.nodes)
-        self.outcome = Outcome(name)
-        getattr(self, name)(node)
-        for each in self.cluster.nodes:
-            self._speaker_processes(each)
-        time.sleep(SETTLE_S)
+    def play(self, names: str) -> Outcome:
+        """Plays one round, such as "stall_node+pause_node". No connection is replaced within it. Each later event takes another node
+        that has Pods, so it meets the connections that the previous one has disturbed."""
+        self.outcome, node, previous = Outcome(names), "", ""
+        for name in names.split("+"):
+            if previous in self.MILD and name in self.MILD:
+                time.sleep(self.random.uniform(0, GAP_S))
+            elif previous:
+                self._settle()
+            node = self.random.choice([other for other in (self.serving if previous else self.cluster.nodes) if other != node])
+            self._note_entries()
+            getattr(self, previous := name)(node)
+        self._settle()
         self.client.check()
         renewed = set(self.random.sample(self.client.slots, len(self.client.slots) // RENEWED))
-        self.client.close(renewed.__contains__)
+        self.client.close(lambda slot: slot in renewed and not slot.is_lasting)
         self.client.reopen()
+        self.ever_excused |= self.outcome.through_dead_node
         self.outcome.failures, self.outcome.answers = self.client.take_results()
         return self.outcome
+
+    def finish(self) -> Outcome:
+        """A dormant client notices only now what has happened to its connection."""
+        self.client.check(wakes=True)
+        failures, answers = self.client.take_results()
+        return Outcome("end", failures, answers, {f.flow for f in failures if f.kind == DORMANT} & self.ever_excused)
+
+    def _settle(self) -> None:
+        for node in self.cluster.nodes:
+            self._speaker_processes(node)
+        time.sleep(SETTLE_S)
 
     def _steellb(self, *arguments: str) -> str:
         """Returns the output, which ends with the exit status."""
@@ -60,12 +96,75 @@ class Events(endurance_events.Events):
         wait(lambda: ("connection forwarding: active" in self._steellb("status")) == self.forwards,
              f"connection forwarding is {'active' if self.forwards else 'off'}")
 
+    # --- entry nodes ---
+
+    def _note_entries(self) -> None:
+        """Asking conntrack only at a node's death would excuse the loss of each connection that it has adopted by mistake."""
+        found = {flow: node for node in self.cluster.nodes for flow in self.site.entering_through(node)}
+        self.entry_nodes = {flow: known if (known := self.entry_nodes.get(flow)) and self.withdrawn.get(known) != "drain" else found[flow]
+                            for flow in self.client.long_flows() & found.keys()}
+
+    def _forget_entries(self, node: str) -> None:
+        """Its connections move for good."""
+        self.entry_nodes = {flow: entry for flow, entry in self.entry_nodes.items() if entry != node}
+
+    def _until_protected(self) -> None:
+        self._until_forwarding()
+        time.sleep(PROTECTED_S + 1)
+
+    def _excuse_unprotected(self, node: str) -> None:
+        """No other node can adopt a connection that is young, or whose Pod is on its entry node."""
+        young = self.site.entering_through(node) - self.client.long_flows()
+        local = {flow for flow in self.site.entering_through(node, only_to_own_pods=True) if self.entry_nodes.get(flow, node) == node}
+        self.outcome.through_dead_node |= young | local
+
+    # --- speakers ---
+
+    def _speaker_processes(self, node: str) -> list[int]:
+        wait(lambda: is_running(pod := self.cluster.speaker(node)) and processes(self.cluster, pod), f"the speaker on {node} runs")
+        return processes(self.cluster, self.cluster.speaker(node))
+
+    @contextlib.contextmanager
+    def _stopped_speaker(self, node: str) -> typing.Iterator[None]:
+        [pid] = self._speaker_processes(node)
+        os.kill(pid, signal.SIGSTOP)
+        yield
+        os.kill(pid, signal.SIGCONT)
+
+    def delete_speaker(self, node: str) -> None:
+        self._speaker_processes(node)
+        say(f"delete the speaker on {node}")
+        self.admin.delete("Pod", self.cluster.speaker(node)["metadata"]["name"], NAMESPACE)
+
+    def kill_speaker(self, node: str) -> None:
+        if any(status["restartCount"] > 1 for status in self.cluster.speaker(node)["status"].get("containerStatuses", [])):
+            self.delete_speaker(node)  # the kubelet's back-off would grow to minutes
+        [pid] = self._speaker_processes(node)
+        say(f"kill the speaker on {node}")
+        os.kill(pid, signal.SIGKILL)
+        wait(lambda: not os.path.exists(f"/proc/{pid}"), "the speaker has ended")
+
+    def restart_speakers(self, _node: str) -> None:
+        say("rolling restart of the speakers")
+        self.cluster.lab.kubectl("rollout", "restart", "daemonset/metallb-speaker", "--namespace", NAMESPACE)
+        self.cluster.until_rolled_out()
+
+    def stall_speaker(self, node: str) -> None:
+        seconds = self.random.uniform(0.3, 10)
+        with self._stopped_speaker(node):
+            say(f"stall the speaker on {node} for {seconds:.1f} s")
+            time.sleep(seconds)
+
     # --- Pods ---
 
-    def scale(self, node: str) -> None:
-        super().scale(node)
+    def scale(self, _node: str) -> None:
+        name, self.is_scaled_up = "echo-" + self.spare, not self.is_scaled_up
+        say(f"scale {'up' if self.is_scaled_up else 'down'} on {self.spare}")
         if self.is_scaled_up:
+            self.cluster.add_pod(name, self.spare, LABELS, self.cluster.container)
             wait(lambda: all(map(is_running, self.cluster.pods())), "the new Pod is ready")
+        else:
+            self._remove_pod(name)
 
     def _remove_pod(self, name: str) -> None:
         """The Pod serves its connections while it terminates."""
@@ -85,11 +184,6 @@ class Events(endurance_events.Events):
         if node in self.withdrawn:
             self._set_withdrawn(node, self.withdrawn.pop(node), returns=True)
         return node
-
-    def _set_withdrawn(self, node: str, how: str, returns: bool) -> None:
-        if not returns and how != "deselect" and node == self.vm.node:
-            self.terminate(node)
-        super()._set_withdrawn(node, how, returns)
 
     def _close_receivers(self) -> None:
         """If the VM leaves its node without a word, a client that never sends hangs with any load balancer."""
@@ -139,19 +233,60 @@ class Events(endurance_events.Events):
 
     # --- nodes ---
 
+    def withdraw_or_return(self, node: str) -> None:
+        """One node with a Pod always stays in service."""
+        if set(self.serving) <= {node, *self.withdrawn}:
+            node = next(other for other in self.serving if other in self.withdrawn)
+        returns = node in self.withdrawn
+        if not returns:
+            self.withdrawn[node] = self.random.choice([how for how in WITHDRAWALS if node != self.spare or how != "deselect"])
+        self._set_withdrawn(node, self.withdrawn.pop(node) if returns else self.withdrawn[node], returns)
+
+    def _set_withdrawn(self, node: str, how: str, returns: bool) -> None:
+        if not returns and how != "deselect" and node == self.vm.node:
+            self.terminate(node)
+        if how == "drain":
+            self._forget_entries(node)
+        say(f"{'undo: ' if returns else ''}{how} {node}")
+        if how == "deselect":  # the Pod leaves the Services and keeps its connections, as during a long graceful shutdown
+            self.cluster.add_pod("echo-" + node, node, LABELS if returns else {"app": "echo"}, self.cluster.container)
+        else:
+            field, key = ("annotations", "steellb.io/drain") if how == "drain" else ("labels", EXCLUDED)
+            self.admin.patch("Node", node, {"metadata": {field: {key: None if returns else "true"}}})
+
+    @contextlib.contextmanager
+    def _paused(self, node: str) -> typing.Iterator[None]:
+        """As during a VM snapshot, neither the speaker nor the kernel answers."""
+        with self._stopped_speaker(node), self.cluster.network.silenced(node):
+            yield
+
     def stall_node(self, node: str) -> None:
         """On an overloaded machine, the stall can last much longer than planned."""
-        flows, began = self.site.entering_through(node), time.monotonic()
-        super().stall_node(node)
+        seconds, flows, began = self.random.uniform(0.3, 2.5), self.site.entering_through(node), time.monotonic()
+        say(f"stall the node {node} for {seconds:.1f} s")
+        with self._paused(node):
+            time.sleep(seconds)
         if time.monotonic() - began > DEAD_S:
+            say(f"the stall has lasted for up to {time.monotonic() - began:.1f} s")
             self.outcome.through_dead_node |= flows
 
+    def pause_node(self, node: str) -> None:
+        """The other nodes give up on it, but it returns with all its state."""
+        seconds = self.random.uniform(8, 14)
+        self._until_protected()
+        say(f"pause the node {node} for {seconds:.1f} s")
+        with self._paused(node):
+            self._excuse_unprotected(node)
+            time.sleep(seconds)
+        self._until_recovered()
+
     def deafen(self, node: str) -> None:
+        self._until_protected()
         say(f"{node} can send but not receive for {DEAF_S} s")
         net = self.cluster.lab.net
         net.run("lan", "nft", "-f", "-",
                 stdin=f'table netdev deaf {{ chain out {{ type filter hook egress device "{node}" priority 0; drop; }}; }}\n')
-        self.outcome.through_dead_node |= self.site.entering_through(node)
+        self._excuse_unprotected(node)
         time.sleep(DEAF_S)
         net.run("lan", "nft", "delete", "table", "netdev", "deaf")
         self._until_recovered()
@@ -175,6 +310,7 @@ class Events(endurance_events.Events):
         say(f"reboot {node}, through which {count} connections enter")
         yield node
         lab.power_off(node)
+        self._forget_entries(node)
         time.sleep(SETTLE_S)
         self.client.check()
         lab.power_on(node)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What differential.py adds to the lab of endurance.py: clients behind two gateways, more Services, and virtual machines."""
+"""What differential.py adds to the lab of clients.py: clients behind two gateways, more Services, and virtual machines."""
 import dataclasses
 import ipaddress
 import itertools
@@ -68,11 +68,13 @@ class Site:
                                        selector={"Local": "yes"} if ip == self.balanced else {}, externalTrafficPolicy="Local",
                                        ports=[{"name": "tcp", "port": PORT}], ipFamilies=[network.family], loadBalancerIP=ip))
 
-    def entering_through(self, node: str) -> set[Flow]:
-        """The open connections whose NAT state is on this node."""
-        table = self.net.run(node, "cat", "/proc/net/nf_conntrack")
-        entries = re.findall(r" (?:SYN_RECV|ESTABLISHED) src=(\S+) dst=(\S+) sport=(\d+) ", table)
-        return {(str(ipaddress.ip_address(source)), int(port), str(ipaddress.ip_address(ip))) for source, ip, port in entries}
+    def entering_through(self, node: str, only_to_own_pods: bool = False) -> set[Flow]:
+        """The open connections whose NAT state is on this node. One that is not masqueraded always leads to a Pod of the node."""
+        table, own = self.net.run(node, "cat", "/proc/net/nf_conntrack"), self._pod_network(node)
+        entries = re.findall(r" (?:SYN_RECV|ESTABLISHED) src=(\S+) dst=(\S+) sport=(\d+) .*?src=(\S+) dst=(\S+) ", table)
+        return {(str(ipaddress.ip_address(source)), int(port), str(ipaddress.ip_address(ip)))
+                for source, ip, port, pod, new_source in entries
+                if not only_to_own_pods or new_source == source or ipaddress.ip_address(pod) in own}
 
     def next_hops(self, ip: str) -> set[str]:
         routes = json.loads(self.net.run("router", "ip", "-j", "-6" if self.network.is_ipv6 else "-4", "route", "show", ip))
@@ -81,8 +83,11 @@ class Site:
 
     # --- virtual machines ---
 
+    def _pod_network(self, node: str) -> ipaddress.IPv4Network | ipaddress.IPv6Network:
+        return ipaddress.ip_network((PODS6 if self.network.is_ipv6 else PODS)[node])
+
     def _pod_address(self, node: str, number: int) -> str:
-        return str(ipaddress.ip_network((PODS6 if self.network.is_ipv6 else PODS)[node])[number])
+        return str(self._pod_network(node)[number])
 
     def start_vm(self, node: str) -> Vm:
         name = f"vm{next(self.serial)}"

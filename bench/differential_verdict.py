@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Compares what the clients of differential.py saw during one event, with the default values and in the control."""
+"""Compares what the clients of differential.py saw during one round, with the default values and in the control."""
 import dataclasses
 import enum
 import typing
@@ -27,12 +27,13 @@ class Failure:
 
 @dataclasses.dataclass
 class Outcome:
-    """What one side saw during one event."""
+    """What one side saw during one round."""
     event: str
     failures: list[Failure] = dataclasses.field(default_factory=list)
     answers: int = 0
-    through_dead_node: set[Flow] = dataclasses.field(default_factory=set)  # their entry node was silent for long enough to count as dead
+    through_dead_node: set[Flow] = dataclasses.field(default_factory=set)  # unprotected, and their entry node seemed dead for 4 s
     has_lost_power: bool = False
+    lasting: int = 0  # connections that have been open since the start
 
 
 def entry_node_died(failure: Failure, outcome: Outcome) -> bool:
@@ -50,7 +51,7 @@ def faults(defaults: Outcome, control: Outcome) -> list[tuple[str, Failure]]:
 
     kube-proxy picks Pods at random, so single connections cannot be compared, and neither can counts. A failure is compared with the
     worst one of the same Service and kind of client. The control breaks connections whenever their traffic moves, which would hide a
-    failed hand-off. So a long connection must also survive as long as its Pod does, as in endurance.py."""
+    failed hand-off. So a long connection must also survive as long as its Pod does."""
     def group(failure: Failure) -> tuple[str, str, bool]:
         return failure.service, failure.kind, failure.pod_has_ended
 
