@@ -103,6 +103,46 @@ def entries(site, name):
     return sum("ESTABLISHED" in line and "dport=80 " in line and "UNREPLIED" not in line for line in lines)
 
 
+def attributes(data):
+    found = {}
+    while data:
+        length, kind = struct.unpack_from("HH", data)
+        found[kind & 0x3fff], data = data[4:length], data[(length + 3) & ~3:]
+    return found
+
+
+def liberal_entries(site, name):
+    """The number of established connections whose windows the node's conntrack does not check."""
+    count = 0
+    with InNamespace(site.net._name(name)), socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, 12) as netfilter:
+        netfilter.send(struct.pack("IHHIII", 20, 0x101, 0x301, 0, 0, 0))  # a dump with IPCTNL_MSG_CT_GET
+        while True:
+            data = netfilter.recv(1 << 16)
+            while data:
+                length, kind = struct.unpack_from("IH", data)
+                if kind == 3:  # NLMSG_DONE
+                    return count
+                tcp = attributes(attributes(attributes(data[20:length]).get(4, b"")).get(1, b""))  # in CTA_PROTOINFO
+                count += tcp.get(1) == b"\3" and bool(tcp[4][0] & 8)
+                data = data[(length + 3) & ~3:]
+
+
+def until_counts(site, name="oak", **counts):
+    site.until_status(name, lambda status: all(status.get("protection", {}).get(key) == n for key, n in counts.items()))
+
+
+def protected(site, count=5):
+    """Connections of both families that have entered through oak."""
+    connections = site.open_through("oak", count)
+    until_counts(site, protected=len(connections), unprotected=0)
+    return connections
+
+
+def die(site):
+    site.cut("oak")
+    site.steer("elm")
+
+
 @contextlib.contextmanager
 def busy(connections):
     """Exchanges messages on all connections meanwhile. Afterwards, none must have been reset."""

@@ -4,16 +4,17 @@ import os
 import re
 import signal
 import socket
+import sys
 import time
 
 import pytest
 
-from lab import netns
+from lab import netns, without_unix_sockets
 from lab.folder import NODES, PATIENCE, binary
 from lab.forwarding import VIPS, Counter, broken
 from lab.netns import until
 from lab.programs import rules_process
-from lab.spread import Spread, block_gossip, busy, drop, entries, flush_conntrack, pass_again
+from lab.spread import Spread, block_gossip, busy, die, drop, entries, flush_conntrack, pass_again, protected, until_counts
 
 
 @pytest.fixture
@@ -29,21 +30,6 @@ def site(idle):
     idle.start()
     idle.until_active()
     return idle
-
-
-def until_counts(site, name="oak", **counts):
-    site.until_status(name, lambda status: all(status.get("protection", {}).get(key) == n for key, n in counts.items()))
-
-
-def protected(site, count=5):
-    connections = site.open_through("oak", count)
-    until_counts(site, protected=len(connections), unprotected=0)
-    return connections
-
-
-def die(site):
-    site.cut("oak")
-    site.steer("elm")
 
 
 def test_connections_survive_two_deaths(site):
@@ -82,6 +68,41 @@ def test_shadows_return_after_each_restart(site):
     assert broken(connections) == 0
 
 
+@pytest.mark.parametrize("restarted", ["oak", "fir"])
+def test_an_unlisted_pod_stays_protected_after_a_restart(site, restarted):
+    connections = protected(site)
+    site.pod_nodes = ["elm"]
+    site.put_endpoints()
+    site.stop(restarted, deletes_pod=True)
+    site.start(restarted)
+    until_counts(site, "fir", shadows=len(connections))
+    site.until_active()
+    until_counts(site, protected=len(connections))
+    die(site)
+    assert broken(connections) == 0
+
+
+def test_a_speaker_without_unix_sockets_protects(idle):
+    site = idle
+    site.start("oak", "elm")
+    site.start("fir", prefix=[sys.executable, without_unix_sockets.__file__], flags=["--control-socket="])
+    site.until_active("oak", "elm")
+    connections = protected(site)
+    die(site)
+    assert broken(connections) == 0
+
+
+@pytest.mark.parametrize("end", ["stop", "kill"])
+def test_a_node_that_loses_its_entries_long_before_its_power(site, end):
+    """Linux deletes masqueraded entries with their tunnel interface. The kernel still answers, so the node is not dead."""
+    connections = protected(site)
+    flush_conntrack(site, "oak")
+    getattr(site, end)("oak")
+    until(lambda: not next(m for m in site.whole_status("elm")["members"] if m["node"] == "oak")["alive"], 3 * PATIENCE, step=0.02)
+    site.steer("elm")
+    assert broken(connections) == 0
+
+
 def test_flows_that_were_learned_at_the_dead_node_are_searched_again(site):
     connections = protected(site)
     site.steer("elm")
@@ -114,7 +135,7 @@ def test_a_node_that_only_seems_dead(site, through, is_liberal):
     assert broken(connections) == 0
     assert entries(site, "fir") == len(connections)
     pass_again(site, "oak")
-    until(lambda: entries(site, "oak") == 0, 2 * PATIENCE, "oak deletes its entries")
+    until(lambda: entries(site, "fir") == 0, 2 * PATIENCE, "fir gives the connections back")
     assert broken(connections, 20000) == 0
 
 

@@ -8,14 +8,15 @@ from lab import netns
 from lab.earlier import program_of
 from lab.folder import NODES, PATIENCE, binary
 from lab.forwarding import Site, broken
-from lab.spread import Spread, block_gossip, busy, pass_again
+from lab.netns import until
+from lab.spread import Spread, block_gossip, busy, die, entries, pass_again, protected, until_counts
 
 pytestmark = [pytest.mark.portability, pytest.mark.skipif(bool(netns.missing(("ip", "nft"))), reason="needs ip, nft and root")]
 
 FOUR = (*NODES, "ash")
 
 
-@pytest.mark.parametrize("commit", ["a522f3e0", "5d5c8abd", "6248495e"])
+@pytest.mark.parametrize("commit", ["a522f3e0", "5d5c8abd", "6248495e", "3bb6b941"])
 def test_no_connection_breaks(net, commit):
     """Each batch is silent until its turn, so no node has learned its flows."""
     def batch():
@@ -70,13 +71,39 @@ def test_shadows_come_and_go_with_the_release(net):
             outage()
         second = site.open_through("oak")
         with busy(first + second):
-            site.until_status("oak", lambda status: status["protection"]["protected"] == len(second))
+            site.until_status("oak", lambda status: status["protection"]["protected"] == len(first + second))
             replace("oak", earlier)
             outage()
             assert protection("fir")["adopted"] == len(first)
             replace("elm", earlier)
             replace("fir", earlier)
         assert broken(first + second, 20000) == 0
+
+
+@pytest.mark.parametrize("old", NODES)
+def test_a_release_that_gives_nothing_back(net, old):
+    """Its presence prevents an adoption after a mere crash. An outage leaves its own connections adopted."""
+    programs = {name: str(program_of("3bb6b941")) if name == old else binary() for name in NODES}
+    with Spread(net, NODES, ["fir"]) as site:
+        for name in NODES:
+            site.start(name, program=programs[name])
+        site.until_active()
+        connections = protected(site)
+        site.steer("elm")
+        with busy(connections):
+            site.kill("oak")
+            until(lambda: not all(m["alive"] for m in site.whole_status("fir")["members"]), 3 * PATIENCE)
+            time.sleep(2)
+            assert entries(site, "fir") == 0
+            site.start("oak", program=programs["oak"])
+            until_counts(site, protected=len(connections))
+            site.until_active()
+            die(site)
+            until_counts(site, "fir", adopted=len(connections))
+            site.mend("oak")
+            until(lambda: entries(site, "fir" if old == "elm" else "oak") == 0, 3 * PATIENCE, "one node has the connections")
+            time.sleep(2)
+        assert broken(connections, 20000) == 0
 
 
 def test_the_earlier_release_finds_all_peers_in_the_kernel(net):

@@ -66,7 +66,8 @@ static struct unlisted_pod *unlisted_get(struct handoff_checks *c, struct ip pod
         (void)map_put(&c->unlisted, &p->key, sizeof(key), p); /* it is new */
     }
     if (!mono_is_set(p->until) || mono_before(p->until, mono_now()))
-        *p = (struct unlisted_pod){.key = key, .until = mono_add(mono_now(), SEEK_NS)};
+        *p = (struct unlisted_pod){
+            .key = key, .until = mono_add(mono_now(), c->seek_ns > 0 ? c->seek_ns : SEEK_NS)};
     return p;
 }
 
@@ -171,12 +172,20 @@ enum handoff_result handoff_checks_give(struct handoff_checks *c, struct handoff
                              : HANDOFF_NO_PEER;
 }
 
+/* For an unlisted Pod, our conntrack entry is the evidence. */
+static bool may_be_ours(const struct handoff_checks *c, const struct handoff_flow *f)
+{
+    const char *node = node_of(c, f->pod.ip);
+
+    return ip_list_has(c->addresses, f->service.ip) &&
+           (node == NULL || str_eq(node, c->options->node));
+}
+
 enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct handoff_flow *f,
                                         const char *from)
 {
     const struct relay_options *o = c->options;
     const bool has_left = relay_member_has_left(o->membership, from);
-    const char *node;
 
     refresh_obstacle(c);
     if (c->obstacle != HANDOFF_OK)
@@ -185,8 +194,7 @@ enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct h
         return HANDOFF_NOT_DRAINED;
     if (c->is_leaving || o->drain_of(o->arg, o->node) != RELAY_IN_SERVICE)
         return HANDOFF_BOTH_DRAINED;
-    node = node_of(c, f->pod.ip); /* for an unlisted Pod, our conntrack entry is the evidence */
-    if (!ip_list_has(c->addresses, f->service.ip) || (node != NULL && !str_eq(node, o->node)))
+    if (!may_be_ours(c, f))
         return HANDOFF_NO_ENDPOINT;
     return check_route(c, f->client.ip, from, has_left, &(struct ip){0});
 }
@@ -196,8 +204,9 @@ enum handoff_result handoff_checks_shadow(struct handoff_checks *c, struct hando
 {
     const char *node = node_of(c, f->pod.ip);
 
-    if (node == NULL)
+    if (node == NULL && unlisted_get(c, f->pod.ip)->node[0] == '\0')
         return HANDOFF_NO_ENDPOINT;
+    node = node != NULL ? node : unlisted_get(c, f->pod.ip)->node;
     if (str_eq(node, c->options->node))
         return HANDOFF_LOCAL_POD;
     *ret_node = node;
@@ -211,8 +220,7 @@ enum handoff_result handoff_checks_keep(struct handoff_checks *c, const struct h
     enum handoff_result result;
     struct ip via = {0};
 
-    if (!ip_list_has(c->addresses, f->service.ip) ||
-        !str_eq(node_of(c, f->pod.ip), c->options->node))
+    if (!may_be_ours(c, f))
         return HANDOFF_NO_ENDPOINT;
     result = check_route(c, f->client.ip, from, false, &via);
     return result == HANDOFF_NO_ROUTE && ip_eq(via, f->via)

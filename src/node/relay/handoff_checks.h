@@ -12,6 +12,7 @@ struct handoff_checks {
     const struct relay_links *links;
     const struct ip_list *addresses; /* the LoadBalancer IPs, sorted */
 
+    int64_t seek_ns;       /* between the searches for one unlisted Pod; 0: as for a hand-off */
     bool is_leaving;       /* this speaker is about to exit */
     struct routes *routes; /* NULL until it is needed */
     struct map unlisted;   /* struct ip_key -> a Pod that is in no EndpointSlice; owned */

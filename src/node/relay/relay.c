@@ -434,9 +434,9 @@ static bool hear_connections(struct relay *r, struct rd bytes)
     const struct known_node *from =
         result == 0 ? handoff_node_with(r->options.membership, note.sender) : NULL;
 
-    if (from != NULL && note.kind >= HANDOFF_SHADOW)
-        shadows_heard(r->shadows, &note);
-    else if (from != NULL)
+    if (from != NULL && (note.kind >= HANDOFF_SHADOW || note.kind == HANDOFF_HERE))
+        shadows_heard(r->shadows, &note, from->name);
+    if (from != NULL && note.kind < HANDOFF_SHADOW)
         handoff_heard(r->handoff, &note, from->name);
     return result != -ENOMSG;
 }
@@ -447,8 +447,11 @@ bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len)
     struct relay_hello hello;
     const int result = relay_hello_read(&hello, &rd);
 
-    if (r != NULL && result == 0 && relay_members_on_hello(&r->members, mono_now(), &hello))
+    if (r != NULL && result == 0 && relay_members_on_hello(&r->members, mono_now(), &hello)) {
+        if (hello.shuts_down)
+            shadows_on_members(r->shadows);
         hurry(r);
+    }
     return result != -ENOMSG || (r != NULL && hear_connections(r, rd_from(bytes, len)));
 }
 

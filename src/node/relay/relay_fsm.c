@@ -16,7 +16,8 @@
 #define HOLD_LEFT_NS (4 * NS_PER_SEC)    /* the hand-off of a shutdown */
 #define HOLD_QUEUES_NS (750 * NS_PER_MS) /* afterwards, for searches that wait on full links */
 #define HOLD_ADOPTION_NS (3 * NS_PER_SEC / 2) /* the Pods' nodes then say if they need longer */
-#define RESET_NS (30 * NS_PER_SEC)            /* each client with data has retransmitted by then */
+#define SETTLED_NS (2 * NS_PER_SEC)
+#define RESET_NS (30 * NS_PER_SEC) /* each client with data has retransmitted by then */
 
 #define TICK_NS (9 * RELAY_ROUND_NS / 10)   /* "in every round", even if one is a little early */
 #define ROUTINE_NS (30 * NS_PER_SEC)        /* between the tests of one healthy peer */
@@ -122,6 +123,7 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
     memcpy(p->node, h->node, sizeof(p->node));
     p->is_blocked = h->is_blocked;
     p->hears_leaving = h->hears_leaving;
+    p->gives_back = h->gives_back;
     p->shuts_down = p->has_stale_flows = false;
     has_changed = p->takes_udp != h->takes_udp || p->shadow_epoch != h->shadow_epoch || h->adopts;
     p->takes_udp = h->takes_udp;
@@ -137,17 +139,23 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
     return is_new || has_changed;
 }
 
+/* The nodes of the Pods adopt its connections, and it has no speaker that could claim them. */
+static bool is_gone(const struct relay_peer *p)
+{
+    return p->member == RELAY_MEMBER_DEAD || p->member == RELAY_MEMBER_CRASHED;
+}
+
 void relay_fsm_on_adoption(struct relay_fsm *f, struct mono now)
 {
     hold(f, mono_add(now, HOLD_ADOPTION_NS));
     for (struct relay_peer *p = f->peers; p < f->peers + f->count; p++)
-        p->has_adopted_flows |= p->member == RELAY_MEMBER_DEAD;
+        p->has_adopted_flows |= is_gone(p);
 }
 
 /* A node that has announced its shutdown has already handed off what it could. */
 void relay_fsm_on_death(struct relay_fsm *f, struct relay_peer *p, struct mono now)
 {
-    if (p->member == RELAY_MEMBER_DEAD || p->shadow_epoch == 0 || p->shuts_down)
+    if (is_gone(p) || p->shadow_epoch == 0 || p->shuts_down)
         return;
     p->has_adopted_flows = true;
     relay_fsm_on_adoption(f, now);
@@ -258,7 +266,7 @@ static void forget_adopted(const struct relay_fsm *f, struct relay_peer *p)
 {
     if (mono_before(f->read, f->hold_until))
         return;
-    p->has_stale_flows |= p->has_adopted_flows && p->member == RELAY_MEMBER_DEAD;
+    p->has_stale_flows |= p->has_adopted_flows && is_gone(p);
     p->has_adopted_flows = false;
 }
 
@@ -312,6 +320,13 @@ bool relay_peer_takes_new(const struct relay_fsm *f, const struct relay_peer *p)
 {
     return p->member != RELAY_MEMBER_DEAD && !p->shuts_down &&
            (f->has_gossip || !relay_peer_has_failed(p));
+}
+
+bool relay_peer_is_settled(const struct relay_peer *p, struct mono now)
+{
+    return p->member == RELAY_MEMBER_ALIVE && p->is_verified && p->silent_ns < SUSPECT_NS &&
+           !p->is_cut_off && !p->shuts_down && !mono_before(p->passed, p->member_since) &&
+           mono_sub(now, p->member_since) >= SETTLED_NS;
 }
 
 bool relay_peer_only_seems_dead(const struct relay_peer *p)
@@ -531,7 +546,7 @@ static enum rank rank_of(const struct relay_peer *p)
     if (!p->is_verified)
         return NOT_ASKED;
     if (p->member != RELAY_MEMBER_DEAD && !is_suspect(p))
-        return p->shuts_down ? ASKED_LAST : ASKED_FIRST;
+        return p->shuts_down || is_gone(p) ? ASKED_LAST : ASKED_FIRST;
     return p->drain != RELAY_IN_SERVICE ? NOT_AWAITED : ASKED_LAST;
 }
 
@@ -546,17 +561,23 @@ static bool keeps_udp(const struct relay_peer *p, struct mono now)
             (!flaps && mono_sub(now, p->member_since) < UDP_WAIT_NS));
 }
 
+static void append_peer(struct relay_order *order, const struct relay_peer *p, struct mono now)
+{
+    order->takes_udp[order->count] = p->takes_udp;
+    order->keeps_udp[order->count] = keeps_udp(p, now);
+    order->is_lost[order->count] =
+        p->shadow_epoch != 0 && p->member == RELAY_MEMBER_DEAD && !relay_peer_only_seems_dead(p);
+    order->hosts[order->count++] = p->host;
+}
+
+/* A peer that has sent no hello since our start may have crashed before that. */
 static void append(struct relay_order *order, const struct relay_fsm *f, enum rank rank)
 {
-    for (size_t i = 0; i < f->count; i++) {
-        if (rank_of(&f->peers[i]) != rank)
-            continue;
-        order->takes_udp[order->count] = f->peers[i].takes_udp;
-        order->keeps_udp[order->count] = keeps_udp(&f->peers[i], f->read);
-        order->is_lost[order->count] = f->peers[i].shadow_epoch != 0 &&
-                                       f->peers[i].member == RELAY_MEMBER_DEAD &&
-                                       !relay_peer_only_seems_dead(&f->peers[i]);
-        order->hosts[order->count++] = f->peers[i].host;
+    for (int is_unnamed = 0; is_unnamed <= 1; is_unnamed++) {
+        for (const struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
+            if (rank_of(p) == rank && (p->node[0] == '\0') == is_unnamed)
+                append_peer(order, p, f->read);
+        }
     }
 }
 

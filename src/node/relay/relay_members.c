@@ -37,6 +37,7 @@ static void send_hello(const struct relay_members *m, const struct relay_link *l
                                 .hears_leaving = true,
                                 .shuts_down = m->is_leaving,
                                 .adopts = m->adopts,
+                                .gives_back = true,
                                 .shadow_epoch = m->shadow_epoch,
                                 .host = l->self};
     uint8_t bytes[RELAY_HELLO_MAX];
@@ -195,14 +196,17 @@ bool relay_member_has_left(const struct membership *m, const char *node)
 /* A shutdown can take longer than gossip remembers the node. */
 static enum relay_member state_of(const struct membership *m, const struct relay_peer *p)
 {
-    enum peer_state state;
+    const struct known_node *n = map_find_str(&membership_peers(m)->peers, p->node);
 
-    if (!peer_states_find(membership_peers(m), p->node, &state))
+    if (n == NULL || !n->is_watched)
         return membership_is_alive(m, p->node) ? RELAY_MEMBER_ALIVE : RELAY_MEMBER_DEAD;
-    if (state != PEER_SPEAKER_DOWN)
-        return state == PEER_DEAD ? RELAY_MEMBER_DEAD : RELAY_MEMBER_ALIVE;
-    return p->has_left || relay_member_has_left(m, p->node) ? RELAY_MEMBER_LEFT
-                                                            : RELAY_MEMBER_NO_SPEAKER;
+    if (n->health.state != PEER_SPEAKER_DOWN)
+        return n->health.state == PEER_DEAD ? RELAY_MEMBER_DEAD : RELAY_MEMBER_ALIVE;
+    if (p->has_left || relay_member_has_left(m, p->node))
+        return RELAY_MEMBER_LEFT;
+    return n->health.speaker > SPEAKER_LEFT && p->gives_back && p->shadow_epoch != 0
+               ? RELAY_MEMBER_CRASHED
+               : RELAY_MEMBER_NO_SPEAKER;
 }
 
 static bool is_cut_off(const struct membership *m, const struct relay_peer *p)
@@ -228,7 +232,7 @@ static void update_peers(const struct relay_options *o, struct relay_fsm *f, str
         if (p->node[0] == '\0')
             continue;
         member = state_of(o->membership, p);
-        if (member == RELAY_MEMBER_DEAD)
+        if (member == RELAY_MEMBER_DEAD || member == RELAY_MEMBER_CRASHED)
             relay_fsm_on_death(f, p, now);
         relay_fsm_on_member(p, now, member);
         if (relay_peer_is_abandoned(p, now))

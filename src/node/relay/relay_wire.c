@@ -13,7 +13,8 @@ enum {
     TAKES_UDP = 4,
     HEARS_LEAVING = 8,
     SHUTS_DOWN = 16,
-    ADOPTS = 32
+    ADOPTS = 32,
+    GIVES_BACK = 64,
 };
 
 void relay_hello_write(struct wr *w, const struct relay_hello *h)
@@ -21,7 +22,8 @@ void relay_hello_write(struct wr *w, const struct relay_hello *h)
     wr_u32(w, MAGIC);
     wr_u8(w, (h->wants_reply ? WANTS_REPLY : 0) | (h->is_blocked ? IS_BLOCKED : 0) |
                  (h->takes_udp ? TAKES_UDP : 0) | (h->hears_leaving ? HEARS_LEAVING : 0) |
-                 (h->shuts_down ? SHUTS_DOWN : 0) | (h->adopts ? ADOPTS : 0));
+                 (h->shuts_down ? SHUTS_DOWN : 0) | (h->adopts ? ADOPTS : 0) |
+                 (h->gives_back ? GIVES_BACK : 0));
     wr_u8(w, (uint8_t)h->host.ip.family);
     wr_ip(w, h->host.ip);
     wr_bytes(w, h->host.mac, MAC_LEN);
@@ -45,6 +47,7 @@ int relay_hello_read(struct relay_hello *ret, struct rd *r)
     h.hears_leaving = (flags & HEARS_LEAVING) != 0;
     h.shuts_down = (flags & SHUTS_DOWN) != 0;
     h.adopts = (flags & ADOPTS) != 0;
+    h.gives_back = (flags & GIVES_BACK) != 0;
     family = rd_u8(r);
     if (family != IP_V4 && family != IP_V6)
         return -EBADMSG;

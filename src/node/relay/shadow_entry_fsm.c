@@ -64,21 +64,34 @@ void shadow_entry_on_peer(struct shadow_entry *e, uint64_t peer)
         struct shadow *s = i->value;
         struct handoff_flow f;
 
-        if (s->peer != peer)
+        if (s->peer != peer && s->peer != 0)
             continue;
         f = shadow_flow(s);
+        if (s->peer == 0 && f.result != HANDOFF_NO_ENDPOINT) /* the peer may have that Pod */
+            continue;
         start_over(e, s, &f);
         shadow_move(&e->table, s, s->queue == NEW ? NEW : OLD);
     }
 }
 
-/* The Pod's node may not know a new Pod or IP yet, and messages get lost. */
+/* The record is looked up at once. The new result tells the kernel what to do with the entry. */
+static void go_on(struct shadow_entry *e, struct shadow *s, struct handoff_flow f, uint32_t attempt,
+                  enum handoff_result result)
+{
+    f.attempt = attempt;
+    f.result = result;
+    shadow_set_flow(&e->table, s, &f);
+    shadow_move(&e->table, s, NEW);
+}
+
+/* The Pod's node may not know a new Pod or IP yet, and messages get lost. After HANDOFF_KNOWN, it
+ * waits until we have been back for a while. */
 static void settle(struct shadow_entry *e, struct mono now, struct shadow *s, struct handoff_flow f,
                    enum handoff_result result)
 {
     const bool may_pass = result == HANDOFF_NO_ENDPOINT || result == HANDOFF_NO_ANSWER ||
                           result == HANDOFF_NO_PEER || result == HANDOFF_UNTRACKED ||
-                          result == HANDOFF_KERNEL;
+                          result == HANDOFF_KERNEL || result == HANDOFF_KNOWN;
 
     f.result = result;
     shadow_set_flow(&e->table, s, &f);
@@ -86,6 +99,18 @@ static void settle(struct shadow_entry *e, struct mono now, struct shadow *s, st
     if (result == HANDOFF_OK)
         s->tries = 0;
     shadow_move(&e->table, s, may_pass && s->tries < TRIES ? FAILED : SHADOW_RESTING);
+}
+
+/* A node that cannot give the connection back repeats that it has it. */
+static void on_claim_reply(struct shadow_entry *e, struct mono now, struct shadow *s,
+                           struct handoff_flow own, enum handoff_result result)
+{
+    if (result == HANDOFF_KNOWN)
+        shadow_move(&e->table, s, mono_sub(now, s->at) < REPLY_NS ? ADOPTED : NEW);
+    else if (handoff_is_returned(result))
+        go_on(e, s, own, own.attempt, result);
+    else
+        settle(e, now, s, own, result == HANDOFF_NO_PEER ? HANDOFF_KNOWN : result);
 }
 
 void shadow_entry_on_reply(struct shadow_entry *e, struct mono now, uint64_t peer,
@@ -100,17 +125,18 @@ void shadow_entry_on_reply(struct shadow_entry *e, struct mono now, uint64_t pee
     if (!handoff_flow_is_same(&own, f))
         return;
     if (f->result == HANDOFF_UNCONFIRMED) {
-        if (f->attempt == own.attempt) /* a repetition */
-            return;
-        own.attempt = f->attempt;
-        own.result = HANDOFF_UNCONFIRMED;
-        shadow_set_flow(&e->table, s, &own);
-        shadow_move(&e->table, s, NEW);
-    } else if (f->attempt == own.attempt && f->result == HANDOFF_KNOWN) {
-        shadow_move(&e->table, s, mono_sub(now, s->at) < REPLY_NS ? ADOPTED : NEW);
-    } else if (f->attempt == own.attempt) {
-        settle(e, now, s, own, f->result);
+        if (f->attempt != own.attempt) /* otherwise it is a repetition */
+            go_on(e, s, own, f->attempt, own.result == HANDOFF_KNOWN ? own.result : f->result);
+        return;
     }
+    if (f->attempt != own.attempt)
+        return;
+    if (own.result == HANDOFF_KNOWN)
+        on_claim_reply(e, now, s, own, f->result);
+    else if (f->result == HANDOFF_KNOWN)
+        go_on(e, s, own, e->attempt += 2, HANDOFF_KNOWN);
+    else /* a late reply to a claim has the same attempt */
+        settle(e, now, s, own, handoff_is_returned(f->result) ? HANDOFF_OK : f->result);
 }
 
 struct mono shadow_entry_tick(struct shadow_entry *e, struct mono now)
@@ -178,6 +204,8 @@ static void on_lookup(struct shadow_entry *e, struct mono now, struct shadow *s,
         s->peer = 0;
         start_over(e, s, &f);
     }
+    if (handoff_is_returned(f.result))
+        f.result = HANDOFF_OK;
     if (s->tries < TRIES)
         s->tries++;
     if (result == HANDOFF_OK && s->peer == 0)

@@ -3,7 +3,8 @@
  * The entry node's side of shadows.h. It has a record for each of its long connections, whose
  * result is HANDOFF_OK while the Pod's node has a confirmed shadow. Pure.
  *
- * Every message follows a lookup in conntrack. That lookup is what confirms a token.
+ * Every message follows a lookup in conntrack. That lookup is what confirms a token. While the
+ * result is HANDOFF_KNOWN, the lookup also makes the entry liberal, and the message is a claim.
  */
 #pragma once
 
@@ -31,7 +32,7 @@ void shadow_entry_done(struct shadow_entry *e);
 /* The connection may be open. It may be reported many times, with the time of its SYN if that is
  * known. Returns false if the table is full. */
 bool shadow_entry_on_opened(struct shadow_entry *e, const struct handoff_flow *f, struct mono syn);
-/* The peer has come, gone, or lost its shadows. */
+/* The peer has come, gone, or lost its shadows. With 0, only an unlisted Pod has been found. */
 void shadow_entry_on_peer(struct shadow_entry *e, uint64_t peer);
 void shadow_entry_on_reply(struct shadow_entry *e, struct mono now, uint64_t peer,
                            const struct handoff_flow *f);

@@ -78,20 +78,53 @@ bool shadow_peers_is_keeper(const struct shadow_peers *p, uint64_t peer)
     return find(&p->keepers, peer) != NULL;
 }
 
-bool shadow_peers_read_health(struct shadow_peers *p, const struct membership *m)
+static void note_absent(struct shadow_peers *p, const char *node, bool is_dead)
+{
+    const uint64_t id = handoff_id_of(node);
+
+    if (value_of(&p->absent, id, SHADOW_PEER_UNSURE) != SHADOW_PEER_DEAD)
+        add(&p->absent, id, is_dead ? SHADOW_PEER_DEAD : SHADOW_PEER_UNSURE);
+}
+
+/* A crashed node drops the packets of adopted connections, so every node must ask it last. Earlier
+ * releases do not, and neither do nodes that still hear its speaker. */
+static bool may_adopt_after_crash(const struct membership *m, const struct relay_fsm *f)
+{
+    for (const struct relay_peer *peer = f->peers; peer < f->peers + f->count; peer++) {
+        if (peer->is_verified && peer->member != RELAY_MEMBER_DEAD && !peer->gives_back)
+            return false;
+    }
+    return membership_self(m).state != SELF_ISOLATED;
+}
+
+static void read_link(struct shadow_peers *p, const struct membership *m, const struct relay_fsm *f,
+                      struct mono now)
+{
+    for (const struct relay_peer *peer = f->peers; peer < f->peers + f->count; peer++) {
+        if (!relay_peer_is_settled(peer, now))
+            note_absent(p, peer->node,
+                        peer->shuts_down ||
+                            (peer->member == RELAY_MEMBER_CRASHED && may_adopt_after_crash(m, f)));
+    }
+}
+
+bool shadow_peers_read_health(struct shadow_peers *p, const struct membership *m,
+                              const struct relay_links *links, struct mono now)
 {
     const struct shadow_peer_list old = TAKE_STRUCT(p->absent);
     bool has_death = false;
 
     MAP_EACH (&membership_peers(m)->peers, e) {
         const struct known_node *n = e->value;
-        const bool is_dead = n->health.state == PEER_DEAD;
 
-        if (!n->is_watched || (!is_dead && n->health.state != PEER_SPEAKER_DOWN))
-            continue;
-        add(&p->absent, handoff_id_of(n->name), is_dead ? SHADOW_PEER_DEAD : SHADOW_PEER_UNSURE);
-        has_death |= is_dead && value_of(&old, handoff_id_of(n->name), 0) != SHADOW_PEER_DEAD;
+        if (n->is_watched && (n->health.state == PEER_DEAD || n->health.state == PEER_SPEAKER_DOWN))
+            note_absent(p, n->name, n->health.state == PEER_DEAD);
     }
+    for (size_t i = 0; i < links->count; i++)
+        read_link(p, m, &links->items[i]->fsm, now);
+    for (size_t i = 0; i < p->absent.count; i++)
+        has_death |= p->absent.items[i].value == SHADOW_PEER_DEAD &&
+                     value_of(&old, p->absent.items[i].id, 0) != SHADOW_PEER_DEAD;
     free(old.items);
     return has_death;
 }

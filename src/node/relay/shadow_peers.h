@@ -26,6 +26,8 @@ void shadow_peers_read_keepers(struct shadow_peers *p, const struct relay_links 
                                void (*changed)(void *arg, uint64_t peer), void *arg);
 bool shadow_peers_is_keeper(const struct shadow_peers *p, uint64_t peer);
 
-/* Returns whether a node has died since the last call. */
-bool shadow_peers_read_health(struct shadow_peers *p, const struct membership *m);
+/* Returns whether a node has died since the last call. One that shuts down or has lost its speaker
+ * counts as dead, because its kernel can answer long after it has lost its conntrack entries. */
+bool shadow_peers_read_health(struct shadow_peers *p, const struct membership *m,
+                              const struct relay_links *links, struct mono now);
 enum shadow_health shadow_peers_health(const struct shadow_peers *p, uint64_t peer);

@@ -4,6 +4,7 @@
 #include "base/macro.h"
 
 #define RELEASED_NS (60 * NS_PER_SEC) /* a live entry node has sent all its shadows by then */
+#define TOKEN_NS NS_PER_SEC /* a claim is as old as its token, and no node reboots in this time */
 
 enum {
     BATCH = 2048, /* each freeze waits for the kernel, but an adoption stops only between batches */
@@ -50,12 +51,57 @@ static bool describes(const struct shadow *s, uint64_t peer, const struct handof
     return handoff_flow_is_same(&own, f);
 }
 
+/* For SHADOW_TAG, which gives a connection back if it comes with HANDOFF_KNOWN. */
+static void pass_to_kernel(struct shadow_pod *p, uint64_t peer, struct handoff_flow f,
+                           enum handoff_result result)
+{
+    f.result = result;
+    if (p->heard.count < HEARD_MAX)
+        shadow_work_add(&p->heard, peer, &f);
+}
+
+/* The token proves that the entry node has made its entry liberal after this adoption, and that it
+ * still had the entry a moment ago. `since` is when the token was made. */
+static void on_claim(struct shadow_pod *p, struct mono now, uint64_t peer,
+                     const struct handoff_flow *f)
+{
+    const struct shadow *kept = shadow_find(&p->kept, f);
+    struct shadow *s = shadow_find(&p->adopted, f);
+    struct handoff_flow own;
+
+    if (!describes(s, peer, f)) {
+        const bool is_back = describes(kept, peer, f) && shadow_flow(kept).result == HANDOFF_OK;
+
+        reply(p, peer, *f, is_back ? HANDOFF_RETURNED : HANDOFF_UNTRACKED);
+        return;
+    }
+    if (p->hooks.health(p->hooks.arg, peer) != SHADOW_PEER_ALIVE) {
+        reply(p, peer, *f, HANDOFF_NO_PEER);
+        return;
+    }
+    own = shadow_flow(s);
+    if (!mono_is_set(s->since) || mono_sub(now, s->since) >= TOKEN_NS) {
+        own.attempt = p->token += 2;
+        shadow_set_flow(&p->adopted, s, &own);
+        s->since = now;
+    }
+    if (f->attempt == own.attempt)
+        pass_to_kernel(p, peer, *f, HANDOFF_KNOWN);
+    else
+        reply(p, peer, own, HANDOFF_UNCONFIRMED);
+}
+
 /* A connection stays admitted when its Pod leaves the EndpointSlices. */
-void shadow_pod_on_shadow(struct shadow_pod *p, uint64_t peer, const struct handoff_flow *f)
+void shadow_pod_on_shadow(struct shadow_pod *p, struct mono now, uint64_t peer,
+                          const struct handoff_flow *f)
 {
     struct shadow *s = shadow_find(&p->kept, f);
     enum handoff_result result = HANDOFF_OK;
 
+    if (f->result == HANDOFF_KNOWN) {
+        on_claim(p, now, peer, f);
+        return;
+    }
     if (describes(s, peer, f)) {
         struct handoff_flow own = shadow_flow(s);
 
@@ -71,8 +117,8 @@ void shadow_pod_on_shadow(struct shadow_pod *p, uint64_t peer, const struct hand
     }
     if (result != HANDOFF_OK)
         reply(p, peer, *f, result);
-    else if (p->heard.count < HEARD_MAX)
-        shadow_work_add(&p->heard, peer, f);
+    else
+        pass_to_kernel(p, peer, *f, HANDOFF_UNCONFIRMED);
 }
 
 void shadow_pod_on_death(struct shadow_pod *p)
@@ -118,18 +164,53 @@ void shadow_pod_next(struct shadow_pod *p, struct mono now, struct shadow_work *
         add_record(ret, SHADOW_VERIFY, s);
 }
 
+static void note_adopted(struct shadow_pod *p, struct mono now, uint64_t peer,
+                         const struct handoff_flow *f)
+{
+    struct shadow *s;
+
+    shadow_drop(&p->adopted, shadow_find(&p->adopted, f));
+    s = shadow_add(&p->adopted, f);
+    if (s != NULL) {
+        s->peer = peer;
+        s->at = now;
+    }
+}
+
+/* The new entry was made from that of this client, so its shadow needs no confirmation. The entry
+ * node may have died again meanwhile. */
+static void on_returned(struct shadow_pod *p, uint64_t peer, struct handoff_flow f)
+{
+    struct shadow *s;
+
+    reply(p, peer, f, f.result);
+    p->returns++;
+    shadow_drop(&p->adopted, shadow_find(&p->adopted, &f));
+    shadow_drop(&p->kept, shadow_find(&p->kept, &f));
+    f.result = HANDOFF_OK;
+    s = shadow_add(&p->kept, &f);
+    if (s == NULL)
+        return;
+    s->peer = peer;
+    if (is_orphaned(p, s))
+        shadow_move(&p->kept, s, ORPHANED);
+}
+
 /* A record stays only if its entry has had the tag all the time. */
-static void on_tagged(struct shadow_pod *p, uint64_t peer, struct handoff_flow f)
+static void on_tagged(struct shadow_pod *p, struct mono now, uint64_t peer, struct handoff_flow f)
 {
     struct shadow *s = shadow_find(&p->kept, &f);
+    const bool is_adopted = describes(shadow_find(&p->adopted, &f), peer, &f);
 
+    if (f.result == HANDOFF_KNOWN && !is_adopted) /* by the previous speaker, or long ago */
+        note_adopted(p, now, peer, &f);
     if (f.result == HANDOFF_OK && describes(s, peer, &f)) {
         const struct handoff_flow own = shadow_flow(s);
 
         reply(p, peer, own.result == HANDOFF_OK ? f : own, own.result);
         return;
     }
-    if (f.result == HANDOFF_UNTRACKED && describes(shadow_find(&p->adopted, &f), peer, &f))
+    if (f.result == HANDOFF_UNTRACKED && is_adopted)
         f.result = HANDOFF_KNOWN; /* a full conntrack table has evicted the bypass */
     shadow_drop(&p->kept, s);
     if (f.result == HANDOFF_OK || f.result == HANDOFF_UNCONFIRMED) {
@@ -161,12 +242,7 @@ static void on_adopted(struct shadow_pod *p, struct mono now, uint64_t peer,
     if (f->result != HANDOFF_OK)
         return;
     p->adoptions++;
-    shadow_drop(&p->adopted, shadow_find(&p->adopted, f));
-    s = shadow_add(&p->adopted, f);
-    if (s != NULL) {
-        s->peer = peer;
-        s->at = now;
-    }
+    note_adopted(p, now, peer, f);
 }
 
 /* `at` is when the entry node was last known not to be alive. */
@@ -189,8 +265,10 @@ void shadow_pod_on_kernel(struct shadow_pod *p, struct mono now, const struct sh
     for (size_t i = 0; i < w->count; i++) {
         const struct handoff_flow *f = &w->flows[i];
 
-        if (w->step == SHADOW_TAG)
-            on_tagged(p, w->peers[i], *f);
+        if (w->step == SHADOW_TAG && handoff_is_returned(f->result))
+            on_returned(p, w->peers[i], *f);
+        else if (w->step == SHADOW_TAG)
+            on_tagged(p, now, w->peers[i], *f);
         else if (w->step == SHADOW_ADOPT)
             on_adopted(p, now, w->peers[i], f);
         else if (w->step == SHADOW_RENEW)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The side of shadows.h on the Pod's node. It keeps the shadows, and adopts their connections.
- * Pure.
+ * The side of shadows.h on the Pod's node. It keeps the shadows, adopts their connections, and
+ * gives them back. Pure.
  *
  * It waits for each result of the kernel before it decides again. An adoption therefore never
  * overtakes the request that has tagged another client's entry.
@@ -10,6 +10,7 @@
 
 #include "relay/shadow_table.h"
 
+/* Only a dead peer loses its connections, and only a live one gets them back. */
 enum shadow_health { SHADOW_PEER_UNSURE, SHADOW_PEER_ALIVE, SHADOW_PEER_DEAD };
 
 /* None of them may call this module. */
@@ -23,17 +24,18 @@ struct shadow_pod_hooks {
 struct shadow_pod {
     struct shadow_pod_hooks hooks;
     struct shadow_table kept;    /* the result is HANDOFF_OK or HANDOFF_UNCONFIRMED */
-    struct shadow_table adopted; /* until the entry node has had time to delete its entry */
+    struct shadow_table adopted; /* until the entry node has had time to claim them */
     struct shadow_work heard;    /* for SHADOW_TAG */
     uint32_t token;
-    int64_t renew_ns;             /* between two renewals of an adopted entry; the caller sets it */
-    uint64_t adoptions, failures; /* of connections */
+    int64_t renew_ns; /* between two renewals of an adopted entry; the caller sets it */
+    uint64_t adoptions, failures, returns; /* of connections */
 };
 
 void shadow_pod_init(struct shadow_pod *p, struct shadow_pod_hooks hooks, uint32_t random);
 void shadow_pod_done(struct shadow_pod *p);
 
-void shadow_pod_on_shadow(struct shadow_pod *p, uint64_t peer, const struct handoff_flow *f);
+void shadow_pod_on_shadow(struct shadow_pod *p, struct mono now, uint64_t peer,
+                          const struct handoff_flow *f);
 void shadow_pod_on_death(struct shadow_pod *p); /* of any peer */
 
 /* Fills the empty request, if there is work. The second function must follow before the next call.

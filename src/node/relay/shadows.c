@@ -2,21 +2,19 @@
 /* Connects the two state machines with gossip, the relay tables and the rules process. */
 #include "relay/shadows.h"
 
-#include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timer.h"
-#include "net/local_socket.h"
 #include "net/sysctl.h"
 #include "netfilter/conntrack.h"
-#include "netfilter/tcp_entry_wire.h"
 #include "relay/handoff_post.h"
 #include "relay/shadow_entry_fsm.h"
 #include "relay/shadow_peers.h"
 #include "relay/shadow_pod_fsm.h"
+#include "relay/shadow_tag.h"
 
+#include <errno.h>
 #include <event2/util.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -27,6 +25,7 @@
 #define LIST_FULL_NS (30 * NS_PER_SEC) /* while there is no room for all connections */
 #define LIST_PAUSE_NS (2 * NS_PER_SEC)
 #define REST_NS (5 * NS_PER_SEC)
+#define SEEK_NS (5 * NS_PER_SEC) /* a Pod that no peer has can get connections for ever */
 #define WARN_NS (10 * NS_PER_SEC)
 
 enum {
@@ -51,8 +50,8 @@ struct shadows {
     struct timer work;
     struct mono checked; /* the last use of `checks` */
     enum handoff_result obstacle;
-    int tag_fd; /* reserves the tag */
-    uint8_t tag;
+    bool has_frozen; /* a step has left a table for SHADOW_THAW */
+    struct shadow_tag tag;
 
     struct shadow_entry entry;
     struct shadow_work entry_work;
@@ -64,6 +63,7 @@ struct shadows {
     struct shadow_work pod_work;
     struct mono adoption_began, told;
     uint64_t adoptions, failures; /* before this adoption */
+    uint64_t returns_seen, returns_logged;
     struct log_limit warnings;
 };
 
@@ -75,6 +75,15 @@ static bool is_on(const struct shadows *s)
 
 /* --- hooks --- */
 
+/* The peers answer this as in a hand-off. */
+static void seek(struct shadows *s, const struct handoff_flow *f)
+{
+    const char *peers[RELAY_PEERS_MAX];
+
+    for (size_t i = handoff_checks_peers(&s->checks, peers); i-- > 0;)
+        handoff_post_send(&s->post, handoff_id_of(peers[i]), HANDOFF_SEEK, f);
+}
+
 static enum handoff_result place(void *arg, struct handoff_flow *f, uint64_t *ret_peer)
 {
     struct shadows *s = arg;
@@ -84,6 +93,8 @@ static enum handoff_result place(void *arg, struct handoff_flow *f, uint64_t *re
     s->checked = mono_now();
     if (result == HANDOFF_OK || result == HANDOFF_NO_PEER)
         *ret_peer = handoff_id_of(node);
+    if (result == HANDOFF_NO_ENDPOINT && handoff_checks_should_seek(&s->checks, f->pod.ip))
+        seek(s, f);
     return result;
 }
 
@@ -128,7 +139,7 @@ static void send_reply(void *arg, uint64_t peer, const struct handoff_flow *f)
 
 static void ask(struct shadows *s, struct handoff_request q, rules_reply_fn fn)
 {
-    q.tag = s->tag;
+    q.tag = s->tag.number;
     handoff_post_ask(&s->post, &q, fn, s);
 }
 
@@ -141,7 +152,7 @@ static void ask_for(struct shadows *s, const struct shadow_work *w, rules_reply_
             fn);
 }
 
-static void read_results(struct shadow_work *w, int result, struct rd rest)
+static void read_results(struct shadows *s, struct shadow_work *w, int result, struct rd rest)
 {
     for (size_t i = 0; i < w->count; i++) {
         if (result < 0)
@@ -149,13 +160,14 @@ static void read_results(struct shadow_work *w, int result, struct rd rest)
         else
             w->flows[i] = handoff_flow_read(&rest);
     }
+    s->has_frozen |= rest.left > 0;
 }
 
 static void on_entry_work(void *arg, int result, struct rd rest)
 {
     struct shadows *s = arg;
 
-    read_results(&s->entry_work, result, rest);
+    read_results(s, &s->entry_work, result, rest);
     shadow_entry_on_kernel(&s->entry, mono_now(), &s->entry_work);
     shadow_work_done(&s->entry_work);
     timer_soon(&s->work);
@@ -198,7 +210,7 @@ static void on_pod_work(void *arg, int result, struct rd rest)
 {
     struct shadows *s = arg;
 
-    read_results(&s->pod_work, result, rest);
+    read_results(s, &s->pod_work, result, rest);
     if (s->pod_work.step == SHADOW_ADOPT)
         report_adoptions(s, result);
     shadow_pod_on_kernel(&s->pod, mono_now(), &s->pod_work);
@@ -328,9 +340,12 @@ static void hold(struct shadows *s)
 
 void shadows_on_members(struct shadows *s)
 {
-    if (!is_on(s) || !shadow_peers_read_health(&s->peers, s->checks.options->membership))
+    if (!is_on(s))
         return;
     relay_members_update(s->members, mono_now());
+    if (!shadow_peers_read_health(&s->peers, s->checks.options->membership, s->checks.links,
+                                  mono_now()))
+        return;
     hold(s);
     shadow_pod_on_death(&s->pod);
     timer_soon(&s->work);
@@ -369,8 +384,21 @@ static void on_keeper(void *arg, uint64_t peer)
     struct shadows *s = arg;
 
     shadow_entry_on_peer(&s->entry, peer);
-    if (is_keeper(s, peer))
-        s->list_at = mono_now(); /* the peer also needs those whose SYN was not noted */
+    if (!is_keeper(s, peer))
+        return;
+    s->list_at = mono_now();         /* the peer also needs those whose SYN was not noted */
+    handoff_checks_rest(&s->checks); /* it may have missed the search for an unlisted Pod */
+}
+
+/* One line covers the connections of consecutive rounds. */
+static void log_returns(struct shadows *s)
+{
+    if (s->returns_seen == s->pod.returns && s->returns_logged < s->pod.returns) {
+        log_info("gave connections back to their entry node", F_S("event", "giveBack"),
+                 F_U("count", s->pod.returns - s->returns_logged));
+        s->returns_logged = s->pod.returns;
+    }
+    s->returns_seen = s->pod.returns;
 }
 
 void shadows_on_round(struct shadows *s)
@@ -387,20 +415,28 @@ void shadows_on_round(struct shadows *s)
         s->checked = (struct mono){0};
     }
     shadow_peers_read_keepers(&s->peers, s->checks.links, on_keeper, s);
+    shadows_on_members(s); /* the tests of this round are evidence too */
+    if (s->has_frozen && s->entry_work.count + s->pod_work.count == 0) {
+        s->has_frozen = false;
+        ask(s, (struct handoff_request){.step = SHADOW_THAW}, NULL);
+    }
+    log_returns(s);
     if (!mono_is_set(s->adoption_began)) /* it would slow the adoption down */
         list_if_due(s, now);
     on_work(s);
 }
 
-void shadows_heard(struct shadows *s, const struct handoff_note *note)
+void shadows_heard(struct shadows *s, const struct handoff_note *note, const char *from)
 {
     if (!is_on(s))
         return;
     for (const struct handoff_flow *f = note->flows; f < note->flows + note->count; f++) {
         if (note->kind == HANDOFF_SHADOW)
-            shadow_pod_on_shadow(&s->pod, note->sender, f);
-        else
+            shadow_pod_on_shadow(&s->pod, mono_now(), note->sender, f);
+        else if (note->kind == HANDOFF_SHADOWED)
             shadow_entry_on_reply(&s->entry, mono_now(), note->sender, f);
+        else if (handoff_checks_on_found(&s->checks, f->pod.ip, from))
+            shadow_entry_on_peer(&s->entry, 0);
     }
     timer_soon(&s->work);
 }
@@ -410,7 +446,8 @@ struct shadows_report shadows_report(const struct shadows *s)
     struct shadows_report r = {.obstacle = s->obstacle,
                                .kept = s->pod.kept.results[HANDOFF_OK],
                                .adopted = s->pod.adoptions,
-                               .failed = s->pod.failures};
+                               .failed = s->pod.failures,
+                               .given_back = s->pod.returns};
 
     memcpy(r.connections, s->entry.table.results, sizeof(r.connections));
     r.connections[HANDOFF_FULL] += s->refused;
@@ -419,44 +456,33 @@ struct shadows_report shadows_report(const struct shadows *s)
 
 /* --- start and end --- */
 
-/* Two installations can serve the same Pod. With one tag, the entry that one of them has tagged
- * would revive the stale shadow of the other. */
-static int reserve_tag(uint8_t *ret)
-{
-    int fd = -1;
-
-    for (*ret = 1; *ret <= TCP_TAG_MAX; ++*ret) {
-        char name[32];
-
-        (void)snprintf(name, sizeof(name), "steellb-shadows-%d", *ret);
-        fd = local_socket_listen(name);
-        if (fd >= 0)
-            break;
-    }
-    return fd;
-}
-
 struct shadows *shadows_new(const struct handoff_checks *checks, struct relay_members *members,
                             void (*hurry)(void *arg), void *arg)
 {
     uint32_t random[3];
     struct shadows *s;
-    uint8_t tag;
-    const int fd = checks->options->protects ? reserve_tag(&tag) : -1;
+    struct shadow_tag tag;
+    int r;
 
-    if (fd < 0 && checks->options->protects)
+    if (!checks->options->protects)
+        return NULL;
+    r = shadow_tag_reserve(&tag);
+    if (r == -EADDRINUSE)
         log_warn("connections are not protected, because three other speakers on this node do that",
-                 F_S("op", "forwarding"), F_S("error", strerror(-fd)));
-    if (fd < 0)
+                 F_S("op", "forwarding"), F_S("error", strerror(-r)));
+    else if (r < 0)
+        log_warn("connections are not protected, because the speaker cannot open a netlink socket",
+                 F_S("op", "forwarding"), F_S("error", strerror(-r)));
+    if (r < 0)
         return NULL;
     s = xcalloc(1, sizeof(*s));
     s->checks = *checks;
+    s->checks.seek_ns = SEEK_NS;
     s->post = (struct handoff_post){.options = checks->options, .links = checks->links};
     s->members = members;
     s->hurry = hurry;
     s->arg = arg;
     s->tag = tag;
-    s->tag_fd = fd;
     s->opened.bytes = wr_growing();
     s->listed.bytes = wr_growing();
     s->list_at = mono_now();
@@ -484,7 +510,7 @@ struct shadows *shadows_free(struct shadows *s)
     wr_done(&s->listed.bytes);
     handoff_post_done(&s->post);
     handoff_checks_rest(&s->checks);
-    fd_closep(&s->tag_fd);
+    shadow_tag_done(&s->tag);
     free(s);
     return NULL;
 }

@@ -15,7 +15,16 @@
  * is. A shadow counts only while that entry is open, so no message has to end it.
  *
  * The verdict may be wrong. Both paths then work until the entry node sends the shadow again,
- * learns of the adoption, and deletes its entry.
+ * learns of the adoption, and claims the connection:
+ *
+ *                              <-- KNOWN --
+ *     makes its entry liberal  -- a claim -->     waits until all nodes have tested the entry node
+ *                              <-- a token --
+ *     does that again          -- the token -->   restores its own entry, with the tag
+ *                              <-- RETURNED --
+ *
+ * If the reply to a claim is KNOWN again, the entry node deletes its entry. That is the reply for a
+ * closed connection, and that of an earlier release.
  */
 #pragma once
 
@@ -42,6 +51,6 @@ void shadows_on_link(struct shadows *s, const struct relay_link *l); /* its roun
 void shadows_on_round(struct shadows *s);                            /* that of all links */
 /* It can block for a moment, so that the tables hold packets before this node attracts them. */
 void shadows_on_members(struct shadows *s);
-void shadows_heard(struct shadows *s, const struct handoff_note *note);
+void shadows_heard(struct shadows *s, const struct handoff_note *note, const char *from);
 
 struct shadows_report shadows_report(const struct shadows *s);

@@ -60,6 +60,20 @@ static enum handoff_result find_own(struct mnl_socket *nl, const struct handoff_
     return HANDOFF_OK;
 }
 
+/* The hand-off continues from where an adoption has ended. Without its bypass, the connection
+ * cannot be given back while the entry node deletes its entry. */
+static enum handoff_result take_adopted(struct mnl_socket *nl, const struct handoff_flow *f,
+                                        bool is_frozen)
+{
+    struct tcp_entry bypass;
+
+    if (!tcp_entry_find_bypass(nl, f, &bypass))
+        return HANDOFF_KNOWN;
+    return is_frozen && tcp_entry_change(nl, tcp_entry_write_delete_bypass, &bypass) == 0
+               ? HANDOFF_OK
+               : HANDOFF_KERNEL;
+}
+
 static void take(struct mnl_socket *nl, const char *owner, const struct handoff_request *q)
 {
     CLEANUP(xfreep) struct tcp_entry *entries = xcalloc(q->count + 1, sizeof(*entries));
@@ -71,9 +85,11 @@ static void take(struct mnl_socket *nl, const char *owner, const struct handoff_
     for (size_t i = 0; i < q->count; i++) {
         struct handoff_flow *f = &q->flows[i];
 
-        if (f->result != HANDOFF_OK)
+        if (f->result > HANDOFF_KNOWN)
             continue;
-        if (!tcp_entry_find_own(nl, f, &entries[i])) /* the freeze can take seconds */
+        if (f->result == HANDOFF_KNOWN)
+            f->result = take_adopted(nl, f, is_frozen);
+        else if (!tcp_entry_find_own(nl, f, &entries[i])) /* the freeze can take seconds */
             f->result = HANDOFF_UNTRACKED;
         else if (!is_frozen || !tcp_entry_replace(nl, &entries[i], f->client, f->service))
             f->result = HANDOFF_KERNEL;
@@ -95,6 +111,13 @@ static void undo(struct mnl_socket *nl, const char *owner, const struct handoff_
                                          tcp_entry_replace(nl, &entries[i], f->source, f->pod)))
             f->result = HANDOFF_KERNEL;
     }
+}
+
+static bool has_pod(struct mnl_socket *nl, const struct handoff_flow *f)
+{
+    struct tcp_entry e;
+
+    return tcp_entry_find_own(nl, f, &e) || tcp_entry_find_bypass(nl, f, &e);
 }
 
 /* --- the entry node --- */
@@ -126,14 +149,14 @@ static void list_entry(void *arg, const struct nlmsghdr *message)
         handoff_flow_write(l->reply, &f);
 }
 
-/* The relay drops an invalid packet of a connection that it has served, such as a lone FIN. */
-static void forget_served(struct mnl_socket *nl, const char *owner, const struct handoff_request *q)
+void handoff_forget_served(struct mnl_socket *nl, const char *owner,
+                           const struct handoff_request *q, bool (*test)(enum handoff_result r))
 {
     for (size_t f = 0; f < ARRAY_SIZE(families); f++) {
         struct flow_keys k = {families[f], true, wr_growing(), RELAY_SERVED_SET, 0};
 
         for (size_t i = 0; i < q->count; i++) {
-            if (q->flows[i].result == HANDOFF_OK)
+            if (test(q->flows[i].result))
                 flow_keys_add(&k, q->flows[i].client, q->flows[i].service);
         }
         for (size_t i = 0; i < q->link_count && k.bytes.len > 0;
@@ -159,6 +182,11 @@ static bool release_one(struct mnl_socket *nl, const struct handoff_flow *f, boo
     return r == 0 || r == -ENOENT;
 }
 
+static bool is_released(enum handoff_result r)
+{
+    return r == HANDOFF_OK;
+}
+
 static void release(struct mnl_socket *nl, const char *owner, const struct handoff_request *q)
 {
     for (struct handoff_flow *f = q->flows; f < q->flows + q->count; f++) {
@@ -166,7 +194,7 @@ static void release(struct mnl_socket *nl, const char *owner, const struct hando
 
         f->result = release_one(nl, f, deletes) ? HANDOFF_OK : HANDOFF_NO_ANSWER;
     }
-    forget_served(nl, owner, q);
+    handoff_forget_served(nl, owner, q, is_released);
 }
 
 static void nudge(const struct handoff_request *q, enum ip_family family)
@@ -197,8 +225,7 @@ int handoff_kernel_do(struct mnl_socket *nl, const char *owner, const struct han
         break;
     case HANDOFF_FIND:
         for (struct handoff_flow *f = q->flows; f < q->flows + q->count; f++)
-            f->result =
-                tcp_entry_find_own(nl, f, &(struct tcp_entry){0}) ? HANDOFF_OK : HANDOFF_UNTRACKED;
+            f->result = has_pod(nl, f) ? HANDOFF_OK : HANDOFF_UNTRACKED;
         break;
     case HANDOFF_NUDGE:
         nudge(q, IP_V4);

@@ -26,6 +26,11 @@ struct handoff_request {
     size_t link_count;
 };
 
+/* Removes the flows whose result passes the test from the sets of served connections. The relay
+ * would otherwise drop their invalid packets, such as a lone FIN. */
+void handoff_forget_served(struct mnl_socket *nl, const char *owner,
+                           const struct handoff_request *q, bool (*test)(enum handoff_result r));
+
 /* Appends the flows with their results to `reply`. `owner` is part of the names of the tables.
  * Returns 0 or -errno. */
 int handoff_kernel_do(struct mnl_socket *nl, const char *owner, const struct handoff_request *q,

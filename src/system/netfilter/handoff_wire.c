@@ -7,7 +7,7 @@ const char *handoff_result_text(enum handoff_result r)
 {
     static const char *const texts[HANDOFF_RESULTS] = {
         [HANDOFF_OK] = "they were handed off",
-        [HANDOFF_KNOWN] = "they were handed off",
+        [HANDOFF_KNOWN] = "their Pod's node has adopted them, and has not given them back yet",
         [HANDOFF_LOCAL_POD] = "their Pods run on this node",
         [HANDOFF_ANNOUNCED] = "this node still announces their IP",
         [HANDOFF_MARKED] =
@@ -27,6 +27,8 @@ const char *handoff_result_text(enum handoff_result r)
         [HANDOFF_NO_TIME] = "the grace period is too short; use steellb drain before a shutdown",
         [HANDOFF_UNCONFIRMED] = "their Pod's node has not confirmed them yet",
         [HANDOFF_FULL] = "this node or their Pod's node has reached the limit of 131,072",
+        [HANDOFF_RETURNED] = "their Pod's node has just given them back",
+        [HANDOFF_RETURNED_IDLE] = "their Pod's node has just given them back unused",
     };
 
     return texts[r];

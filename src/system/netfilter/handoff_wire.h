@@ -30,11 +30,18 @@ enum handoff_result {
     HANDOFF_KERNEL,
     HANDOFF_NO_ANSWER,
     HANDOFF_NO_TIME,
-    /* These two occur only with shadows (relay/shadows.h). */
+    /* The others occur only with shadows (relay/shadows.h). */
     HANDOFF_UNCONFIRMED,
     HANDOFF_FULL,
+    HANDOFF_RETURNED,      /* the Pod's node has given it back */
+    HANDOFF_RETURNED_IDLE, /* the same, and no packet has bypassed the entry node */
 };
-enum { HANDOFF_RESULTS = HANDOFF_FULL + 1 };
+enum { HANDOFF_RESULTS = HANDOFF_RETURNED_IDLE + 1 };
+
+static inline bool handoff_is_returned(enum handoff_result r)
+{
+    return r == HANDOFF_RETURNED || r == HANDOFF_RETURNED_IDLE;
+}
 
 const char *handoff_result_text(enum handoff_result r); /* "their Pods run on this node" */
 
@@ -54,10 +61,15 @@ enum handoff_step {
     /* The steps of relay/shadows.h. The first one runs on any node. */
     SHADOW_HOLD, /* until `deadline`, the relay tables drop the packets that no node knows */
     /* On the entry node. */
-    SHADOW_LIST,    /* lists the open connections to `ips`, and changes nothing */
-    SHADOW_LOOK_UP, /* sets `pod` and `source`. HANDOFF_UNTRACKED: it is not open */
+    SHADOW_LIST, /* lists the open connections to `ips`, and changes nothing */
+    /* Sets `pod` and `source`. HANDOFF_UNTRACKED: it is not open. It also turns the window checks
+     * (tcp_windows.h) off for a flow that comes with HANDOFF_KNOWN, and on again for one that comes
+     * as returned or with HANDOFF_OK. */
+    SHADOW_LOOK_UP,
     /* On the Pod's node. HANDOFF_OK means that the entry is open and has the tag. */
-    SHADOW_TAG, /* HANDOFF_UNCONFIRMED: it has got the tag now. HANDOFF_KNOWN: it was adopted */
+    /* HANDOFF_UNCONFIRMED: it has got the tag now. HANDOFF_KNOWN: it was adopted. A flow that comes
+     * with that result is given back if possible (give_back.h). */
+    SHADOW_TAG,
     SHADOW_VERIFY,
     /* Like HANDOFF_TAKE, but the entry node may keep its entry. With HANDOFF_KERNEL, it sets
      * `attempt` to the errno. */

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "netfilter/conntrack.h"
 #include "netfilter/freeze_table.h"
+#include "netfilter/give_back.h"
 #include "netfilter/relay_table.h"
 #include "netfilter/tcp_entry.h"
 
@@ -36,15 +37,32 @@ static void list_entry(void *arg, const struct nlmsghdr *message)
     handoff_flow_write(l->reply, &f);
 }
 
-static enum handoff_result look_up(struct mnl_socket *nl, struct handoff_flow *f)
+/* Returns 0 or -errno. */
+static int adjust_windows(struct tcp_windows *w, const struct handoff_flow *f,
+                          const struct tcp_entry *e)
+{
+    if (!flow_end_eq(f->pod, e->new_to) || !flow_end_eq(f->source, e->new_from))
+        return 0; /* the client has reused its port */
+    if (f->result == HANDOFF_KNOWN)
+        return tcp_windows_loosen(w, *e);
+    if (handoff_is_returned(f->result))
+        tcp_windows_resume(w, *e, f->result == HANDOFF_RETURNED);
+    if (f->result == HANDOFF_OK)
+        tcp_windows_advance(w, *e);
+    return 0;
+}
+
+static enum handoff_result look_up(struct tcp_windows *w, struct handoff_flow *f)
 {
     struct tcp_entry e;
-    const int r = tcp_entry_find(nl, f->client, f->service, &e);
+    const int r = tcp_entry_find(w->nl, f->client, f->service, &e);
 
     if (r < 0 && r != -ENOENT)
         return HANDOFF_KERNEL;
     if (r < 0 || !e.is_open || !flow_end_eq(e.from, f->client))
         return HANDOFF_UNTRACKED;
+    if (adjust_windows(w, f, &e) < 0)
+        return HANDOFF_KERNEL;
     f->pod = e.new_to;
     f->source = e.new_from;
     if (ip_eq(e.from.ip, e.new_from.ip))
@@ -62,9 +80,14 @@ static enum handoff_result verify(struct mnl_socket *nl, const struct handoff_fl
                : HANDOFF_UNTRACKED;
 }
 
-static bool is_bypass(const struct tcp_entry *e, const struct handoff_flow *f)
+static enum handoff_result check(struct tcp_windows *w, const struct handoff_flow *f, uint8_t tag)
 {
-    return tcp_entry_leads(e, f->source, f->client);
+    struct tcp_entry e;
+    const enum handoff_result result = verify(w->nl, f, tag, &e);
+
+    if (result == HANDOFF_OK)
+        tcp_windows_advance(w, e);
+    return result;
 }
 
 /* A bypass proves that this node has adopted the connection. A hand-off creates none, so the entry
@@ -73,8 +96,10 @@ static enum handoff_result put_tag(struct mnl_socket *nl, const struct handoff_f
 {
     struct tcp_entry e;
 
+    if (handoff_is_returned(f->result) || f->result == HANDOFF_KERNEL) /* by give_back_all */
+        return f->result;
     if (!tcp_entry_find_own(nl, f, &e))
-        return is_bypass(&e, f) ? HANDOFF_KNOWN : HANDOFF_UNTRACKED;
+        return tcp_entry_find_bypass(nl, f, &e) ? HANDOFF_KNOWN : HANDOFF_UNTRACKED;
     if (e.is_offloaded)
         return HANDOFF_MARKED;
     if (e.tag == tag)
@@ -149,23 +174,20 @@ static enum handoff_result adopt(struct mnl_socket *nl, struct handoff_flow *f, 
     return HANDOFF_KERNEL;
 }
 
-/* While the client's packets take the bypass, the entry sees neither ACKs nor a reset. The bypass
- * is deleted by its reply tuple, which a successor does not have. */
+/* While the client's packets take the bypass, the entry sees neither ACKs nor a reset. */
 static enum handoff_result renew(struct mnl_socket *nl, const struct handoff_flow *f,
                                  uint32_t established_s)
 {
     struct tcp_entry e, bypass;
     const bool is_open = tcp_entry_find_taken(nl, f, &e);
-    const bool has_bypass =
-        tcp_entry_find(nl, f->source, f->pod, &bypass) == 0 && is_bypass(&bypass, f);
+    const bool has_bypass = tcp_entry_find_bypass(nl, f, &bypass);
     const bool is_reset = has_bypass && bypass.state == TCP_CONNTRACK_CLOSE;
 
     e.expires_s = is_reset ? RESET_S : established_s;
     if (is_open && e.state == TCP_CONNTRACK_ESTABLISHED)
         (void)tcp_entry_change(nl, tcp_entry_write_timeout, &e); /* the next call tries again */
     if (has_bypass && (!is_open || is_reset))
-        (void)tcp_entry_change(nl, tcp_entry_write_delete, /* otherwise it expires */
-                               &(struct tcp_entry){.from = bypass.new_to, .to = bypass.new_from});
+        (void)tcp_entry_change(nl, tcp_entry_write_delete_bypass, &bypass); /* or it expires */
     return is_open ? HANDOFF_OK : HANDOFF_UNTRACKED;
 }
 
@@ -185,22 +207,29 @@ static void hold(struct mnl_socket *nl, const char *owner, const struct handoff_
 int shadow_kernel_do(struct mnl_socket *nl, const char *owner, const struct handoff_request *q,
                      struct wr *reply)
 {
-    const uint32_t established_s = q->step >= SHADOW_ADOPT ? conntrack_established_s() : 0;
+    struct tcp_windows w = {.nl = nl, .owner = owner, .established_s = conntrack_established_s()};
     const int r = q->step == SHADOW_ADOPT ? freeze(nl, owner, q) : 0;
 
     if (q->step == SHADOW_LIST)
         return conntrack_each(list_entry, &(struct listing){&q->ips, reply, 0});
     if (q->step == SHADOW_HOLD)
         hold(nl, owner, q);
-    if (q->step == SHADOW_THAW)
+    if (q->step == SHADOW_THAW) {
         freeze_table_delete(nl, owner, false);
+        tcp_windows_thaw(&w);
+    }
+    if (q->step == SHADOW_TAG)
+        give_back_all(&w, q);
     for (struct handoff_flow *f = q->flows; r == 0 && f < q->flows + q->count; f++) {
-        f->result = q->step == SHADOW_LOOK_UP ? look_up(nl, f)
+        f->result = q->step == SHADOW_LOOK_UP ? look_up(&w, f)
                     : q->step == SHADOW_TAG   ? put_tag(nl, f, q->tag)
-                    : q->step == SHADOW_ADOPT ? adopt(nl, f, q->tag, established_s)
-                    : q->step == SHADOW_RENEW ? renew(nl, f, established_s)
-                                              : verify(nl, f, q->tag, &(struct tcp_entry){0});
+                    : q->step == SHADOW_ADOPT ? adopt(nl, f, q->tag, w.established_s)
+                    : q->step == SHADOW_RENEW ? renew(nl, f, w.established_s)
+                                              : check(&w, f, q->tag);
         handoff_flow_write(reply, f);
     }
+    tcp_windows_finish(&w);
+    if (w.has_frozen)
+        wr_u8(reply, 1);
     return r;
 }

@@ -64,6 +64,13 @@ bool tcp_entry_find_taken(struct mnl_socket *nl, const struct handoff_flow *f,
            ret->is_open;
 }
 
+bool tcp_entry_find_bypass(struct mnl_socket *nl, const struct handoff_flow *f,
+                           struct tcp_entry *ret)
+{
+    return tcp_entry_find(nl, f->source, f->pod, ret) == 0 &&
+           tcp_entry_leads(ret, f->source, f->client);
+}
+
 bool tcp_entry_was_taken(const struct tcp_entry *e, const struct handoff_flow *f)
 {
     return tcp_entry_leads(e, f->client, f->pod) && ip_eq(e->new_from.ip, f->source.ip);

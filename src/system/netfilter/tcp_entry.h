@@ -19,8 +19,11 @@ bool tcp_entry_replace(struct mnl_socket *nl, const struct tcp_entry *old, struc
                        struct flow_end to);
 
 /* On the Pod's node, a connection has its own entry, for the packets from the entry node. A
- * hand-off or an adoption replaces that with a taken one. The first two find only open entries. */
+ * hand-off or an adoption replaces that with a taken one, and an adoption adds a bypass. The first
+ * two find only open entries. */
 bool tcp_entry_find_own(struct mnl_socket *nl, const struct handoff_flow *f, struct tcp_entry *ret);
 bool tcp_entry_find_taken(struct mnl_socket *nl, const struct handoff_flow *f,
                           struct tcp_entry *ret);
+bool tcp_entry_find_bypass(struct mnl_socket *nl, const struct handoff_flow *f,
+                           struct tcp_entry *ret);
 bool tcp_entry_was_taken(const struct tcp_entry *e, const struct handoff_flow *f);

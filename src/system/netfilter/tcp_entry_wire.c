@@ -11,8 +11,8 @@
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <linux/netlink.h>
 
-/* The kernel uses this bit only in `last_flags`, and clears it before it copies them. */
-enum { TAG_BIT = IP_CT_EXP_CHALLENGE_ACK };
+/* The kernel uses these bits only in `last_flags`, and clears them before it copies those. */
+enum { TAG_BIT = IP_CT_EXP_CHALLENGE_ACK, STAGE_BIT = IP_CT_TCP_SIMULTANEOUS_OPEN };
 
 /* --- reading --- */
 
@@ -45,6 +45,25 @@ static uint32_t find_u32(struct rd in, uint16_t type)
     return rd_u32(&value);
 }
 
+/* A number of two bits has one of them in the flags of each direction. */
+static uint8_t number_in(const uint8_t flags[2], uint8_t bit)
+{
+    return (uint8_t)(((flags[0] & bit) != 0 ? 1 : 0) | ((flags[1] & bit) != 0 ? 2 : 0));
+}
+
+static void read_flags(struct tcp_entry *e, struct rd tcp)
+{
+    const uint8_t flags[] = {find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL),
+                             find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_REPLY)};
+
+    e->is_liberal = (flags[0] & flags[1] & IP_CT_TCP_FLAG_BE_LIBERAL) != 0;
+    e->lacks_scales = e->is_liberal && (flags[0] & flags[1] & IP_CT_TCP_FLAG_WINDOW_SCALE) == 0;
+    e->has_original_ack = (flags[0] & IP_CT_TCP_FLAG_MAXACK_SET) != 0;
+    e->has_reply_ack = (flags[1] & IP_CT_TCP_FLAG_MAXACK_SET) != 0;
+    e->tag = number_in(flags, TAG_BIT);
+    e->stage = (enum tcp_stage)number_in(flags, STAGE_BIT);
+}
+
 bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload)
 {
     struct rd original, reply, tcp;
@@ -73,12 +92,7 @@ bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload)
     e.is_offloaded = (status & IPS_OFFLOAD) != 0;
     e.is_open = e.is_offloaded || (tcp_state_is_open(e.state) && (status & IPS_ASSURED) != 0);
     e.is_closed = e.state == TCP_CONNTRACK_TIME_WAIT || e.state == TCP_CONNTRACK_CLOSE;
-    e.is_liberal = (find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL) &
-                    find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_REPLY) & IP_CT_TCP_FLAG_BE_LIBERAL) != 0;
-    e.has_reply_ack =
-        (find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_REPLY) & IP_CT_TCP_FLAG_MAXACK_SET) != 0;
-    e.tag = (uint8_t)(((find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL) & TAG_BIT) != 0 ? 1 : 0) |
-                      ((find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_REPLY) & TAG_BIT) != 0 ? 2 : 0));
+    read_flags(&e, tcp);
     *ret = e;
     return true;
 }
@@ -145,12 +159,28 @@ static void put_tcp(struct netlink_writer *w, const struct tcp_entry *created,
     netlink_close(w, info);
 }
 
-static void put_liberal(struct netlink_writer *w, const struct tcp_entry *created, uint8_t more)
+/* Turns the flags in `set` on, and those in `changed` off. If `changed` has the bit of the tag or
+ * of the stage, that one comes from the entry. */
+static struct nf_ct_tcp_flags flags_of(const struct tcp_entry *e, int direction, uint8_t set,
+                                       uint8_t changed)
 {
-    const uint8_t bits = IP_CT_TCP_FLAG_BE_LIBERAL | more;
-    const struct nf_ct_tcp_flags flags = {bits, bits};
+    const int numbers = ((e->tag >> direction & 1) != 0 ? TAG_BIT : 0) |
+                        ((e->stage >> direction & 1) != 0 ? STAGE_BIT : 0);
 
-    put_tcp(w, created, flags, flags);
+    return (struct nf_ct_tcp_flags){(uint8_t)(set | (numbers & changed)), set | changed};
+}
+
+static void put_flags(struct netlink_writer *w, const struct tcp_entry *e, bool is_new, uint8_t set,
+                      uint8_t changed)
+{
+    put_tcp(w, is_new ? e : NULL, flags_of(e, 0, set, changed), flags_of(e, 1, set, changed));
+}
+
+/* Without the scales, an entry would take data for unacknowledged, and expire after five idle
+ * minutes. The kernel accepts them only together with their flag. */
+static uint8_t liberal_flags(const struct tcp_entry *e)
+{
+    return IP_CT_TCP_FLAG_BE_LIBERAL | (e->lacks_scales ? 0 : IP_CT_TCP_FLAG_WINDOW_SCALE);
 }
 
 static void begin(struct netlink_writer *w, uint16_t type, uint16_t flags,
@@ -176,14 +206,13 @@ void tcp_entry_write_delete(struct netlink_writer *w, const struct tcp_entry *e)
 void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e)
 {
     begin(w, IPCTNL_MSG_CT_NEW, 0, e);
-    put_liberal(w, NULL, 0);
+    put_flags(w, e, false, IP_CT_TCP_FLAG_BE_LIBERAL, 0);
 }
 
 void tcp_entry_write_tag(struct netlink_writer *w, const struct tcp_entry *e)
 {
     begin(w, IPCTNL_MSG_CT_NEW, 0, e);
-    put_tcp(w, NULL, (struct nf_ct_tcp_flags){(e->tag & 1) != 0 ? TAG_BIT : 0, TAG_BIT},
-            (struct nf_ct_tcp_flags){(e->tag & 2) != 0 ? TAG_BIT : 0, TAG_BIT});
+    put_flags(w, e, false, 0, TAG_BIT);
 }
 
 void tcp_entry_write_timeout(struct netlink_writer *w, const struct tcp_entry *e)
@@ -199,6 +228,20 @@ void tcp_entry_write_unheard(struct netlink_writer *w, const struct tcp_entry *e
             (struct nf_ct_tcp_flags){0, IP_CT_TCP_FLAG_MAXACK_SET});
 }
 
+void tcp_entry_write_stage(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    tcp_entry_write_timeout(w, e);
+    put_flags(w, e, false, liberal_flags(e),
+              STAGE_BIT | IP_CT_TCP_FLAG_MAXACK_SET | IP_CT_TCP_FLAG_DATA_UNACKNOWLEDGED);
+}
+
+void tcp_entry_write_strict(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    begin(w, IPCTNL_MSG_CT_NEW, 0, e);
+    put_flags(w, &(struct tcp_entry){.stage = TCP_SETTLED}, false, 0,
+              STAGE_BIT | IP_CT_TCP_FLAG_BE_LIBERAL);
+}
+
 /* The kernel translates packets only if it has derived the reply tuple from NAT attributes. */
 void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e)
 {
@@ -208,9 +251,7 @@ void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e)
         put_nat(w, CTA_NAT_DST, e->new_to);
     if (!flow_end_eq(e->from, e->new_from))
         put_nat(w, CTA_NAT_SRC, e->new_from);
-    /* Without the scales, the entry would take data for unacknowledged, and expire after five idle
-     * minutes. The kernel accepts them only together with their flag. */
-    put_liberal(w, e, IP_CT_TCP_FLAG_WINDOW_SCALE);
+    put_flags(w, e, true, liberal_flags(e), TAG_BIT | STAGE_BIT);
     put_number(w, CTA_TIMEOUT, e->expires_s);
     put_number(w, CTA_STATUS, IPS_SEEN_REPLY | IPS_ASSURED | IPS_CONFIRMED);
     if (e->mark != 0)
@@ -224,8 +265,13 @@ void tcp_entry_write_bypass(struct netlink_writer *w, const struct tcp_entry *e)
     put_tuple(w, CTA_TUPLE_REPLY, e->new_to, e->from);
     if (!flow_end_eq(e->from, e->new_from))
         put_nat(w, CTA_NAT_SRC, e->new_from);
-    put_liberal(w, &(struct tcp_entry){.state = TCP_CONNTRACK_TIME_WAIT},
-                IP_CT_TCP_FLAG_CLOSE_INIT);
+    put_flags(w, &(struct tcp_entry){.state = TCP_CONNTRACK_TIME_WAIT}, true,
+              IP_CT_TCP_FLAG_BE_LIBERAL | IP_CT_TCP_FLAG_CLOSE_INIT, 0);
     put_number(w, CTA_TIMEOUT, e->expires_s);
     put_number(w, CTA_STATUS, IPS_SEEN_REPLY | IPS_CONFIRMED | IPS_FIXED_TIMEOUT);
+}
+
+void tcp_entry_write_delete_bypass(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    tcp_entry_write_delete(w, &(struct tcp_entry){.from = e->new_to, .to = e->new_from});
 }

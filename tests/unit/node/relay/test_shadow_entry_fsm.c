@@ -408,12 +408,107 @@ static void old_connections_leave_half_of_the_window_to_new_ones(void **state)
 
 /* --- after an adoption --- */
 
+/* Returns the result with which the record goes to the kernel. */
+static enum handoff_result look_up(void)
+{
+    enum handoff_result result;
+
+    assert_true(asks());
+    result = lab.work.flows[0].result;
+    answer();
+    return result;
+}
+
+static void claim_one(void)
+{
+    struct handoff_flow shadow;
+
+    open_one();
+    shadow = lab.message;
+    reply(HANDOFF_KNOWN);
+    assert_int_equal(look_up(), HANDOFF_KNOWN);
+    assert_int_equal(lab.message.result, HANDOFF_KNOWN);
+    reply_from(POD, shadow, HANDOFF_KNOWN); /* a repetition is no reply to the claim */
+    assert_false(asks());
+}
+
+static void an_adopted_connection_is_claimed_with_a_token_and_protected_again(void **state)
+{
+    static const enum handoff_result results[] = {HANDOFF_RETURNED, HANDOFF_RETURNED_IDLE};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(results); i++) {
+        restart();
+        claim_one();
+        send_token();
+        assert_int_equal(look_up(), HANDOFF_KNOWN);
+        assert_int_equal(lab.message.result, HANDOFF_KNOWN);
+        assert_int_equal(lab.message.attempt, TOKEN);
+        reply(results[i]);
+        assert_int_equal(look_up(), results[i]);
+        assert_int_equal(count_of(HANDOFF_OK), 1);
+        assert_int_equal(lab.message.result, HANDOFF_OK);
+        reply(results[i]); /* a repetition */
+        assert_false(asks());
+        assert_int_equal(count_of(HANDOFF_OK), 1);
+    }
+}
+
+static void a_claim_that_must_wait_is_repeated_and_releases_nothing(void **state)
+{
+    (void)state;
+    claim_one();
+    reply(HANDOFF_NO_PEER);
+    run_for(550);
+    assert_int_equal(lab.messages, 1);
+    assert_int_equal(lab.message.result, HANDOFF_KNOWN);
+    reply(HANDOFF_UNTRACKED); /* the peer has restarted */
+    run_for(550);
+    assert_int_equal(lab.message.result, HANDOFF_UNTRACKED);
+    reply(HANDOFF_KNOWN);
+    run_for(0);
+    assert_int_equal(lab.releases, 0);
+}
+
+static void nothing_is_claimed_unless_the_entry_is_liberal(void **state)
+{
+    (void)state;
+    open_one();
+    reply(HANDOFF_KNOWN);
+    lab.lookup = HANDOFF_KERNEL;
+    run_for(0);
+    assert_int_equal(lab.messages, 0);
+    lab.lookup = HANDOFF_OK;
+    run_for(550);
+    assert_int_not_equal(lab.message.result, HANDOFF_KNOWN);
+    reply(HANDOFF_KNOWN);
+    lab.source_port = 2; /* the client's next connection */
+    run_for(0);
+    assert_int_equal(lab.message.result, HANDOFF_UNCONFIRMED);
+}
+
+static void only_connections_to_unlisted_pods_wait_for_any_peer(void **state)
+{
+    (void)state;
+    lab.placement = HANDOFF_LOCAL_POD;
+    report(1, lab.now);
+    run_for(0);
+    lab.placement = HANDOFF_NO_ENDPOINT;
+    report(2, lab.now);
+    run_for(6000);
+    lab.placement = HANDOFF_OK;
+    shadow_entry_on_peer(&lab.entry, OTHER);
+    run_for(0);
+    assert_int_equal(lab.lookups, 1);
+    assert_int_equal(lab.messages, 1);
+}
+
 static void an_adopted_entry_is_released_within_a_second_of_its_lookup(void **state)
 {
     const struct mono looked_up = lab.now;
 
     (void)state;
-    open_one();
+    claim_one();
     run_for(900);
     reply(HANDOFF_KNOWN);
     run_for(0);
@@ -426,7 +521,7 @@ static void an_adopted_entry_is_released_within_a_second_of_its_lookup(void **st
 static void a_late_reply_releases_nothing(void **state)
 {
     (void)state;
-    open_one();
+    claim_one();
     lab.now = mono_add(lab.now, NS_PER_SEC);
     reply(HANDOFF_KNOWN);
     run_for(0);
@@ -437,7 +532,7 @@ static void a_late_reply_releases_nothing(void **state)
 static void a_failed_release_asks_the_peer_again(void **state)
 {
     (void)state;
-    open_one();
+    claim_one();
     reply(HANDOFF_KNOWN);
     lab.release = HANDOFF_NO_ANSWER;
     run_for(600);
@@ -464,6 +559,10 @@ int main(void)
         TEST(quick_retries_end_and_a_success_or_a_changed_peer_restores_them),
         TEST(a_connection_that_cannot_be_protected_is_counted_and_not_sent),
         TEST(old_connections_leave_half_of_the_window_to_new_ones),
+        TEST(an_adopted_connection_is_claimed_with_a_token_and_protected_again),
+        TEST(a_claim_that_must_wait_is_repeated_and_releases_nothing),
+        TEST(nothing_is_claimed_unless_the_entry_is_liberal),
+        TEST(only_connections_to_unlisted_pods_wait_for_any_peer),
         TEST(an_adopted_entry_is_released_within_a_second_of_its_lookup),
         TEST(a_late_reply_releases_nothing),
         TEST(a_failed_release_asks_the_peer_again),

@@ -23,6 +23,7 @@ enum { ENTRY = 1, POD = 2, PORTS = 6, CLIENTS = 9, MESSAGES_MAX = 4096, STEP_MS 
 struct port {
     unsigned at_entry, at_pod;
     bool has_tag, is_adopted;
+    bool is_liberal; /* the entry node has made its entry so since the last adoption */
     int64_t syn_ms, renewed_ms;
 };
 
@@ -43,6 +44,7 @@ static struct lab {
     int64_t now_ms;
     uint64_t random;
     unsigned loss_percent, late_percent, stall_percent;
+    bool keeps_adopted; /* the Pod's node gives nothing back, like an earlier release */
     enum shadow_health health;
     enum handoff_result admission;
 } lab;
@@ -145,6 +147,7 @@ static enum handoff_result entry_kernel(enum handoff_step step, struct handoff_f
     }
     if (p == NULL)
         return HANDOFF_UNTRACKED;
+    p->is_liberal |= f->result == HANDOFF_KNOWN && p == &lab.ports[f->source.port];
     f->pod = (struct flow_end){ip_v4(0xc6336402), 8080};
     f->source = (struct flow_end){ip_v4(0xc6120001), (uint16_t)(p - lab.ports)};
     return HANDOFF_OK;
@@ -155,6 +158,13 @@ static enum handoff_result pod_kernel(enum handoff_step step, const struct hando
     struct port *p = &lab.ports[f->source.port];
     const bool had_tag = p->has_tag;
 
+    if (p->is_adopted && p->at_pod == client_of(f) && step == SHADOW_TAG &&
+        f->result == HANDOFF_KNOWN && !lab.keeps_adopted) {
+        assert_true(p->at_entry == p->at_pod && p->is_liberal); /* otherwise it is reset */
+        p->is_adopted = false;
+        p->has_tag = true;
+        return HANDOFF_RETURNED;
+    }
     if (p->is_adopted && p->at_pod == client_of(f)) {
         if (step == SHADOW_RENEW)
             p->renewed_ms = lab.now_ms;
@@ -168,6 +178,7 @@ static enum handoff_result pod_kernel(enum handoff_step step, const struct hando
     if (step == SHADOW_ADOPT) {
         assert_int_equal(client_of(f), p->at_pod); /* otherwise it gets another client's data */
         p->is_adopted = true;
+        p->is_liberal = false;
     }
     return had_tag ? HANDOFF_OK : HANDOFF_UNCONFIRMED;
 }
@@ -247,7 +258,7 @@ static void deliver(void)
             continue;
         lab.messages[i] = lab.messages[--lab.message_count];
         if (m.to == POD)
-            shadow_pod_on_shadow(&lab.pod, ENTRY, &m.flow);
+            shadow_pod_on_shadow(&lab.pod, now(), ENTRY, &m.flow);
         else
             shadow_entry_on_reply(&lab.entry, now(), POD, &m.flow);
     }
@@ -324,7 +335,7 @@ static void disturb(void)
 /* pod_kernel checks each adoption. */
 static void no_client_gets_another_ones_connection_and_all_recover(void **state)
 {
-    uint64_t adoptions = 0;
+    uint64_t adoptions = 0, returns = 0;
 
     (void)state;
     for (uint64_t seed = 1; seed <= 300; seed++) {
@@ -334,11 +345,13 @@ static void no_client_gets_another_ones_connection_and_all_recover(void **state)
         lab.loss_percent = below(40);
         lab.late_percent = below(40);
         lab.stall_percent = below(70);
+        lab.keeps_adopted = chance(25);
         for (int i = 0; i < 400; i++) {
             disturb();
             run_for(below(400));
         }
         adoptions += lab.pod.adoptions;
+        returns += lab.pod.returns;
         declare(SHADOW_PEER_ALIVE);
         lab.loss_percent = lab.late_percent = lab.stall_percent = 0;
         run_for(70000);
@@ -353,7 +366,7 @@ static void no_client_gets_another_ones_connection_and_all_recover(void **state)
         for (const struct port *p = lab.ports; p < lab.ports + PORTS; p++)
             assert_true(p->at_pod == 0 || p->is_adopted);
     }
-    assert_true(adoptions > 500);
+    assert_true(adoptions > 500 && returns > 20);
 }
 
 static void a_quiet_connection_costs_two_messages_in_a_pass(void **state)
@@ -403,8 +416,9 @@ static void an_adopted_entry_is_renewed_until_its_entry_node_is_back(void **stat
     declare(SHADOW_PEER_ALIVE);
     shadow_entry_on_peer(&lab.entry, POD);
     run_for(2000);
-    assert_int_equal(lab.ports[0].at_entry, 0);
-    run_for(100000);
+    assert_int_equal(lab.ports[0].at_entry, 1);
+    assert_false(lab.ports[0].is_adopted);
+    assert_int_equal(protected(), PORTS);
     assert_int_equal(lab.pod.adopted.records.count, 0);
 }
 

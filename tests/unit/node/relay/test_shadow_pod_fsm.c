@@ -78,7 +78,7 @@ static struct handoff_flow flow(uint32_t client, uint16_t port)
 static void hear(uint64_t peer, struct handoff_flow f)
 {
     lab.replies = 0;
-    shadow_pod_on_shadow(&lab.pod, peer, &f);
+    shadow_pod_on_shadow(&lab.pod, lab.now, peer, &f);
 }
 
 static void answer(enum handoff_result result)
@@ -463,6 +463,105 @@ static void no_other_connection_of_the_client_counts_as_adopted(void **state)
     assert_reply(OTHER, f, HANDOFF_UNTRACKED);
 }
 
+/* --- giving back --- */
+
+static struct handoff_flow as_claim(struct handoff_flow f)
+{
+    f.result = HANDOFF_KNOWN;
+    return f;
+}
+
+/* Returns the claim with its token. */
+static struct handoff_flow claim(struct handoff_flow f)
+{
+    lab.health[ENTRY] = SHADOW_PEER_ALIVE;
+    hear(ENTRY, as_claim(f));
+    assert_reply(ENTRY, f, HANDOFF_UNCONFIRMED);
+    assert_int_not_equal(lab.reply.attempt, f.attempt);
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_OK), 0);
+    return as_claim(lab.reply);
+}
+
+static void ask_to_give_back(struct handoff_flow f)
+{
+    hear(ENTRY, f);
+    assert_true(asks());
+    assert_int_equal(lab.work.step, SHADOW_TAG);
+    assert_int_equal(lab.work.flows[0].result, HANDOFF_KNOWN);
+}
+
+static void a_connection_that_is_given_back_is_protected_at_once(void **state)
+{
+    const struct handoff_flow f = claim(adopt_one());
+
+    (void)state;
+    ask_to_give_back(f);
+    answer(HANDOFF_RETURNED_IDLE);
+    assert_reply(ENTRY, f, HANDOFF_RETURNED_IDLE);
+    hear(ENTRY, f); /* the reply was lost */
+    assert_reply(ENTRY, f, HANDOFF_RETURNED);
+    assert_int_equal(lab.pod.returns, 1);
+    assert_int_equal(work_for(60, SHADOW_RENEW, HANDOFF_OK), 0);
+    assert_int_equal(adoptions_at_death(ENTRY), 1);
+}
+
+static void a_death_during_the_give_back_causes_another_adoption(void **state)
+{
+    (void)state;
+    ask_to_give_back(claim(adopt_one()));
+    declare(ENTRY, SHADOW_PEER_DEAD);
+    answer(HANDOFF_RETURNED);
+    assert_int_equal(work(SHADOW_ADOPT, HANDOFF_OK), 1);
+}
+
+static void only_a_live_entry_node_gets_its_own_connection_back(void **state)
+{
+    const struct handoff_flow f = claim(adopt_one());
+
+    (void)state;
+    hear(OTHER, f);
+    assert_reply(OTHER, f, HANDOFF_UNTRACKED);
+    lab.health[ENTRY] = SHADOW_PEER_UNSURE;
+    hear(ENTRY, f);
+    assert_reply(ENTRY, f, HANDOFF_NO_PEER);
+    (void)offer(ENTRY, flow(2, 2), HANDOFF_UNCONFIRMED);
+    hear(ENTRY, as_claim(flow(2, 2)));
+    assert_reply(ENTRY, flow(2, 2), HANDOFF_UNTRACKED);
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_OK), 0);
+}
+
+static void a_token_ends_after_a_second_and_with_the_next_adoption(void **state)
+{
+    struct handoff_flow f = claim(adopt_one());
+
+    (void)state;
+    lab.now = mono_add(lab.now, NS_PER_SEC);
+    f = claim(f);
+    ask_to_give_back(f);
+    answer(HANDOFF_RETURNED);
+    assert_int_equal(adoptions_at_death(ENTRY), 1);
+    (void)claim(f);
+}
+
+static void a_shadow_is_no_claim_whatever_its_result(void **state)
+{
+    struct handoff_flow f = claim(adopt_one());
+
+    (void)state;
+    f.result = HANDOFF_KERNEL;
+    hear(ENTRY, f);
+    assert_true(asks());
+    assert_int_equal(lab.work.flows[0].result, HANDOFF_UNCONFIRMED);
+}
+
+static void a_new_speaker_gives_back_what_its_predecessor_has_adopted(void **state)
+{
+    (void)state;
+    hear(ENTRY, flow(1, 1));
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_KNOWN), 1);
+    ask_to_give_back(claim(flow(1, 1)));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -492,6 +591,12 @@ int main(void)
         TEST(a_clients_next_adopted_connection_replaces_the_record),
         TEST(a_returning_peer_learns_of_the_adoption_even_without_a_bypass),
         TEST(no_other_connection_of_the_client_counts_as_adopted),
+        TEST(a_connection_that_is_given_back_is_protected_at_once),
+        TEST(a_death_during_the_give_back_causes_another_adoption),
+        TEST(only_a_live_entry_node_gets_its_own_connection_back),
+        TEST(a_token_ends_after_a_second_and_with_the_next_adoption),
+        TEST(a_shadow_is_no_claim_whatever_its_result),
+        TEST(a_new_speaker_gives_back_what_its_predecessor_has_adopted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

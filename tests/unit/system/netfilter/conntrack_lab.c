@@ -402,7 +402,8 @@ size_t lab_request(struct handoff_request q, struct handoff_flow *ret, size_t ma
     lab.error = (q.step >= SHADOW_HOLD ? shadow_kernel_do : handoff_kernel_do)(lab.nl, LAB_OWNER,
                                                                                &q, &reply);
     lab.before = NULL;
-    for (struct rd r = rd_from(reply.start, reply.len); r.left > 0; count++) {
+    lab.needs_thaw = reply.len % 2 == 1; /* a flow has an even length */
+    for (struct rd r = rd_from(reply.start, reply.len); r.left > 1; count++) {
         assert_true(count < max);
         ret[count] = handoff_flow_read(&r);
     }
@@ -536,6 +537,6 @@ void lab_begin(void **test)
     for (int tries = 0; !collect(f.client.ip, f.service.ip, 100); tries++) /* the link comes up */
         assert_true(tries < 100);
     freeze_table_delete(lab.nl, LAB_OWNER, true);
-    freeze_table_delete(lab.nl, LAB_OWNER, false);
+    (void)lab_request((struct handoff_request){.step = SHADOW_THAW}, NULL, 0);
     lab_flush();
 }

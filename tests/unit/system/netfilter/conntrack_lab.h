@@ -32,6 +32,7 @@ struct conntrack_lab {
     struct handoff_flow flow, reply; /* of lab_step */
     uint8_t tag;                     /* likewise */
     int error;                       /* of the last request */
+    bool needs_thaw;                 /* likewise */
 
     /* These three are imitated, in the netlink socket. */
     bool is_offloaded, has_zone;           /* each entry that is read */

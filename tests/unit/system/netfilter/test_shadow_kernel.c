@@ -264,8 +264,10 @@ static void a_failed_adoption_restores_the_entry(void **state)
     protect();
     lab_intercept(let_the_client_come_first);
     assert_int_equal(lab_step(SHADOW_ADOPT), HANDOFF_KERNEL);
+    assert_int_equal(lab.reply.attempt, EEXIST);
     assert_true(is_unchanged());
     assert_false(has_bypass());
+    assert_int_equal(lab_step(SHADOW_ADOPT), HANDOFF_OK); /* it still has its tag */
 }
 
 static int expire_the_stray_entry(uint16_t type, int nth)

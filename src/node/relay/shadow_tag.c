@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "relay/shadow_tag.h"
+
+#include "base/fd.h"
+#include "net/local_socket.h"
+#include "net/netlink_socket.h"
+#include "netfilter/tcp_entry_wire.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+enum { FIRST_PORT = 0x534c4200 }; /* the kernel assigns process IDs and negative numbers */
+
+void shadow_tag_done(struct shadow_tag *t)
+{
+    t->port = netlink_socket_free(t->port);
+    fd_closep(&t->name_fd);
+}
+
+static int reserve(struct shadow_tag *t)
+{
+    char name[32];
+
+    t->port = netlink_socket_new(NETLINK_ROUTE);
+    if (t->port == NULL || mnl_socket_bind(t->port, 0, FIRST_PORT + t->number) < 0)
+        return -errno;
+    (void)snprintf(name, sizeof(name), "steellb-shadows-%d", t->number);
+    t->name_fd = local_socket_listen(name);
+    return t->name_fd == -EADDRINUSE ? -EADDRINUSE : 0;
+}
+
+int shadow_tag_reserve(struct shadow_tag *ret)
+{
+    int r = -EADDRINUSE;
+
+    for (uint8_t number = 1; number <= TCP_TAG_MAX && r == -EADDRINUSE; number++) {
+        struct shadow_tag t = {.number = number, .name_fd = -1};
+
+        r = reserve(&t);
+        if (r == 0)
+            *ret = t;
+        else
+            shadow_tag_done(&t);
+    }
+    return r;
+}
