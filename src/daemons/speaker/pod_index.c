@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "speaker/pod_index.h"
 
-#include "speaker/speaker_int.h"
+#include "base/mem.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -62,26 +62,27 @@ void pod_index_done(struct pod_index *x)
     x->is_built = false;
 }
 
-static void mark_outdated(struct pod_index *x, const char *key)
+bool pod_index_begin(struct pod_index *x)
 {
-    struct listed_service *s = map_find_str(&x->services, key);
+    const bool was_built = x->is_built;
 
+    x->is_built = true;
+    return !was_built;
+}
+
+void pod_index_on_change(struct pod_index *x, const char *key)
+{
+    struct listed_service *s;
+
+    if (!x->is_built)
+        return;
+    s = map_find_str(&x->services, key);
     if (s == NULL) {
         s = xcalloc(1, sizeof(*s) + strlen(key) + 1);
         memcpy(s->key, key, strlen(key));
         (void)map_put_str(&x->services, s->key, s); /* it is new */
     }
     (void)map_put_str(&x->outdated, s->key, s);
-}
-
-void pod_index_on_change(struct pod_index *x, const char *key)
-{
-    enum { OUTDATED_MAX = 65536 }; /* without questions, deleted Services would pile up */
-
-    if (x->outdated.count >= OUTDATED_MAX)
-        pod_index_done(x);
-    if (x->is_built)
-        mark_outdated(x, key);
 }
 
 static void add_slices(struct pod_index *x, struct listed_service *s, struct object_list slices)
@@ -97,37 +98,29 @@ static void add_slices(struct pod_index *x, struct listed_service *s, struct obj
     }
 }
 
-static void read_outdated(struct pod_index *x, const struct service_table *t, const char *lb_class)
+static void read_outdated(struct pod_index *x, pod_index_read_fn read, void *arg)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
 
     MAP_EACH (&x->outdated, e) {
         struct listed_service *s = e->value;
-        const struct speaker_service *now = map_find_str(&t->by_key, s->key);
 
         arena_reset(a);
         remove_pods(x, s);
-        if (now != NULL && service_record_has_class(now->record, lb_class))
-            add_slices(x, s, slice_records_read(now->slices, a));
+        add_slices(x, s, read(arg, s->key, a));
         if (s->pods == NULL)
             free(map_del_str(&x->services, s->key));
     }
     map_done(&x->outdated);
 }
 
-const char *pod_index_node_of(struct pod_index *x, const struct service_table *t,
-                              const char *lb_class, struct ip pod)
+const char *pod_index_node_of(struct pod_index *x, pod_index_read_fn read, void *arg, struct ip pod)
 {
     const struct ip_key key = ip_key(pod);
     const struct listed_pod *p;
 
-    if (!x->is_built) {
-        x->is_built = true;
-        MAP_EACH (&t->by_key, e)
-            mark_outdated(x, ((const struct speaker_service *)e->value)->key);
-    }
     if (x->outdated.count > 0)
-        read_outdated(x, t, lb_class);
+        read_outdated(x, read, arg);
     p = map_find(&x->pods, &key, sizeof(key));
     return p != NULL ? p->node : NULL;
 }

@@ -5,10 +5,11 @@
  */
 #pragma once
 
-#include "base/ip.h"
 #include "base/map.h"
+#include "model/object.h"
 
-struct service_table;
+/* The EndpointSlices of the Service with that key. None if it is gone, or is not one of ours. */
+typedef struct object_list (*pod_index_read_fn)(void *arg, const char *key, struct arena *a);
 
 /* Start with zeros. */
 struct pod_index {
@@ -20,9 +21,11 @@ struct pod_index {
 
 void pod_index_done(struct pod_index *x);
 
+/* Returns true if the index was not in use. Then report all Services as changed. */
+bool pod_index_begin(struct pod_index *x);
 /* The Service with that key has changed, or one of its EndpointSlices has. */
 void pod_index_on_change(struct pod_index *x, const char *key);
-/* Returns NULL if no Service of the class lists the IP, and "" for an endpoint without a node. The
+/* Returns NULL if no Service lists the IP, and "" for an endpoint without a node. The
  * name is valid until the next call. */
-const char *pod_index_node_of(struct pod_index *x, const struct service_table *t,
-                              const char *lb_class, struct ip pod);
+const char *pod_index_node_of(struct pod_index *x, pod_index_read_fn read, void *arg,
+                              struct ip pod);

@@ -185,6 +185,8 @@ static void set_record(struct speaker *sp, struct speaker_service *s, const stru
     if (sp->passed && service_record_gains_address(s->record, before, part_index(s->key)))
         s->announced.is_given = true;
     pod_index_on_change(&sp->pods, s->key);
+    if (sp->pods.outdated.count > 2 * sp->services.by_key.count) /* most of them are deleted */
+        pod_index_done(&sp->pods);
     s->is_edited = sp->synced; /* the initial list is not an edit */
     mark(sp, s);
 }
@@ -753,11 +755,25 @@ static void each_endpoint(const void *arg, void (*fn)(void *fn_arg, struct ip ip
     }
 }
 
+static struct object_list read_own_slices(void *arg, const char *key, struct arena *a)
+{
+    const struct speaker *sp = arg;
+    const struct speaker_service *s = map_find_str(&sp->services.by_key, key);
+
+    return s != NULL && service_record_has_class(s->record, sp->options->lb_class)
+               ? slice_records_read(s->slices, a)
+               : (struct object_list){0};
+}
+
 static const char *node_of_pod(void *arg, struct ip pod)
 {
     struct speaker *sp = arg;
 
-    return pod_index_node_of(&sp->pods, &sp->services, sp->options->lb_class, pod);
+    if (pod_index_begin(&sp->pods)) {
+        MAP_EACH (&sp->services.by_key, e)
+            pod_index_on_change(&sp->pods, ((const struct speaker_service *)e->value)->key);
+    }
+    return pod_index_node_of(&sp->pods, read_own_slices, sp, pod);
 }
 
 static const struct decide_world *world_of(const void *arg)
