@@ -70,6 +70,9 @@ wrapped_conntrack = declare_dependency(link_args: ['-Wl,--wrap=netlink_exchange,
   '-Wl,--wrap=sysctl_digit,--wrap=sysctl_number,--wrap=relay_nudge_open,--wrap=relay_nudge_send,--wrap=relay_challenge_send'])
 wrapped_relay = declare_dependency(link_args: ['-Wl,--wrap=announcer_relay,--wrap=membership_peers,--wrap=rules_channel_ask',
   '-Wl,--wrap=relay_closed_flows,--wrap=relay_addresses,--wrap=relay_link_at'])
+wrapped_surroundings = declare_dependency(link_args: [
+  '-Wl,--wrap=membership_has_key,--wrap=membership_is_alive,--wrap=membership_interfaces,--wrap=relay_member_has_left',
+  '-Wl,--wrap=node_proxy_identify,--wrap=routes_new,--wrap=routes_ask'])
 wrapped_threads = declare_dependency(link_args: '-Wl,--wrap=pthread_create')
 wrapped_time = declare_dependency(link_args: '-Wl,--wrap=time')
 
@@ -89,6 +92,7 @@ foreach name, deps : {
   'monitor/monitor': [fake_hosts, monitor],
   'monitor/reachability_fsm': [monitor],
   'monitor/reachability_wire': [monitor],
+  'relay/handoff_checks': [wrapped_surroundings, fake_clock, relay],
   'relay/handoff_fsm': [relay],
   'relay/handoff_pace_fsm': [relay],
   'relay/proxy_rules_fsm': [relay],
@@ -98,6 +102,7 @@ foreach name, deps : {
   'relay/relay_wire': [relay],
   'relay/shadow_entry_fsm': [relay],
   'relay/shadow_fsm': [relay],
+  'relay/shadow_peers': [relay],
   'relay/shadow_pod_fsm': [relay],
   'relay/shadow_tag': [relay],
   'monitor/service_sample': [monitor],

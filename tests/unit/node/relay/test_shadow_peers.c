@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Which peers keep shadows. The test fills in the links.
+ */
+#include "relay/shadow_peers.h"
+
+#include "relay/handoff_post.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+enum { ELM, FIR, NODES, LINKS = 2 };
+
+static const char *const names[NODES] = {"elm", "fir"};
+
+static struct lab {
+    struct shadow_peers peers;
+    struct relay_link link[LINKS], *items[LINKS];
+    struct relay_links links;
+} lab;
+
+static struct relay_peer *peer(size_t link, size_t node)
+{
+    return &lab.link[link].fsm.peers[node];
+}
+
+static void set_epoch(size_t node, uint32_t epoch)
+{
+    for (size_t i = 0; i < LINKS; i++)
+        peer(i, node)->shadow_epoch = epoch;
+}
+
+static void note_change(void *changed, uint64_t id)
+{
+    *(unsigned *)changed += id == handoff_id_of(names[ELM]) ? 1 : 10;
+}
+
+/* Reads the links. Each report of elm adds 1 to the result, and each of fir 10. */
+static unsigned changes(void)
+{
+    unsigned changed = 0;
+
+    shadow_peers_read_keepers(&lab.peers, &lab.links, note_change, &changed);
+    return changed;
+}
+
+static bool is_keeper(size_t node)
+{
+    return shadow_peers_is_keeper(&lab.peers, handoff_id_of(names[node]));
+}
+
+static int begin(void **state)
+{
+    (void)state;
+    memset(&lab, 0, sizeof(lab));
+    lab.links = (struct relay_links){lab.items, LINKS, LINKS};
+    for (size_t i = 0; i < LINKS; i++) {
+        lab.items[i] = &lab.link[i];
+        lab.link[i].fsm.count = NODES;
+        for (size_t node = 0; node < NODES; node++) {
+            *peer(i, node) = (struct relay_peer){.is_verified = true, .shadow_epoch = 7};
+            (void)snprintf(peer(i, node)->node, RELAY_NAME_SIZE, "%s", names[node]);
+        }
+    }
+    assert_int_equal(changes(), 11);
+    return 0;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    shadow_peers_done(&lab.peers);
+    return 0;
+}
+
+/* --- keepers --- */
+
+static void a_new_epoch_is_reported_once(void **state)
+{
+    (void)state;
+    assert_int_equal(changes(), 0);
+    set_epoch(FIR, 9);
+    assert_int_equal(changes(), 10);
+    assert_int_equal(changes(), 0);
+    set_epoch(FIR, 3); /* a new speaker starts with any number */
+    assert_int_equal(changes(), 10);
+    assert_true(is_keeper(ELM) && is_keeper(FIR));
+}
+
+static void a_keeper_needs_one_verified_link_and_each_return_is_reported(void **state)
+{
+    (void)state;
+    peer(0, ELM)->is_verified = false;
+    (void)changes();
+    assert_true(is_keeper(ELM));
+    peer(1, ELM)->is_verified = false;
+    assert_int_equal(changes(), 1);
+    assert_false(is_keeper(ELM));
+    assert_int_equal(changes(), 0);
+    for (size_t i = 0; i < LINKS; i++) {
+        peer(i, ELM)->is_verified = true;
+        assert_int_equal(changes(), 1);
+    }
+}
+
+static void a_keeper_needs_a_running_speaker_with_the_feature(void **state)
+{
+    static const enum relay_member gone[] = {RELAY_MEMBER_NO_SPEAKER, RELAY_MEMBER_LEFT,
+                                             RELAY_MEMBER_DEAD};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(gone); i++) {
+        peer(0, FIR)->member = peer(1, FIR)->member = gone[i];
+        assert_int_equal(changes(), 10);
+        assert_false(is_keeper(FIR));
+        peer(0, FIR)->member = peer(1, FIR)->member = RELAY_MEMBER_ALIVE;
+        assert_int_equal(changes(), 10);
+    }
+    set_epoch(FIR, 0);
+    assert_int_equal(changes(), 10);
+    assert_false(is_keeper(FIR));
+}
+
+/* It would never release its entries. */
+static void a_peer_without_the_feature_is_unsure_until_it_has_it(void **state)
+{
+    (void)state;
+    set_epoch(FIR, 0);
+    (void)changes();
+    assert_int_equal(shadow_peers_health(&lab.peers, handoff_id_of("fir")), SHADOW_PEER_UNSURE);
+    assert_int_equal(shadow_peers_health(&lab.peers, handoff_id_of("elm")), SHADOW_PEER_ALIVE);
+    set_epoch(FIR, 7);
+    (void)changes();
+    assert_int_equal(shadow_peers_health(&lab.peers, handoff_id_of("fir")), SHADOW_PEER_ALIVE);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_new_epoch_is_reported_once),
+        TEST(a_keeper_needs_one_verified_link_and_each_return_is_reported),
+        TEST(a_keeper_needs_a_running_speaker_with_the_feature),
+        TEST(a_peer_without_the_feature_is_unsure_until_it_has_it),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
