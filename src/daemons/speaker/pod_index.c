@@ -2,6 +2,7 @@
 #include "speaker/pod_index.h"
 
 #include "base/mem.h"
+#include "model/endpoint.h"
 
 #include <stdlib.h>
 #include <string.h>
