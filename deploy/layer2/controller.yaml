@@ -37,6 +37,7 @@ spec:
       containers:
         - name: controller
           image: steellb
+          terminationMessagePolicy: FallbackToLogsOnError
           command: ["/controller"]
           args:
             - --port=9120

@@ -41,6 +41,7 @@ spec:
       containers:
         - name: speaker
           image: steellb
+          terminationMessagePolicy: FallbackToLogsOnError
           command: ["/speaker"]
           args:
             - --port=9120

@@ -3,6 +3,7 @@
 
 #include "base/map.h"
 #include "base/mono.h"
+#include "diagnose/own_pods.h"
 #include "diagnose/plan_answers.h"
 #include "diagnose/plan_backends.h"
 #include "diagnose/plan_now.h"
@@ -187,6 +188,10 @@ struct workload_reading *workload_reading_new(struct kube_client *client, const 
     *r = (struct workload_reading){
         .arena = arena_new(), .client = client, .lists = json_object(), .done = done, .arg = arg};
     want(r, LIST_CONFLICTS, NULL);
+    if (own_pods_need_details(p)) {
+        want(r, LIST_OWN_PODS, &(struct object){.meta.namespace = p->namespace});
+        want(r, LIST_REFUSALS, &(struct object){.meta.namespace = p->namespace});
+    }
     if (!want_named(r, p, word))
         want_unhealthy(r, p);
     for (size_t i = 0; i < CONCURRENT; i++) {

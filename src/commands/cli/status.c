@@ -136,7 +136,7 @@ static void add_row(struct table *table, const struct node_status *n, bool has_i
     table_add(table, "%zu", n->addresses.count);
     if (!has_bgp)
         return;
-    table_add(table, "%zu", n->peers.count);
+    table_add(table, "%zu", n->bgp_sessions);
     table_add(table, "%zu", n->bgp_services);
 }
 
@@ -247,6 +247,7 @@ static json_t *node_json(const struct node_status *n)
     json_object_set_new_nocheck(o, "layer2Addresses",
                                 strings(n->addresses.items, n->addresses.count));
     json_object_set_new_nocheck(o, "bgpPeers", strings(n->peers.items, n->peers.count));
+    json_object_set_new_nocheck(o, "bgpSessions", json_integer((json_int_t)n->bgp_sessions));
     json_object_set_new_nocheck(o, "bgpServices", json_integer((json_int_t)n->bgp_services));
     return o;
 }

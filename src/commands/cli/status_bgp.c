@@ -2,38 +2,9 @@
 #include "cli/status_bgp.h"
 
 #include "cli/print.h"
-#include "diagnose/plan_cluster.h"
+#include "diagnose/plan_cluster_sessions.h"
 #include "diagnose/plan_peers.h"
 #include "model/json_text.h"
-
-struct session {
-    const char *state, *reason;
-};
-
-/* A speaker reports only the sessions that are down. That proves the others to be established only
- * if the speaker is running and has accepted the configuration. */
-static struct session session_of(const struct plan *p, const struct node_status *n, size_t at,
-                                 const struct peer *peer, struct arena *a)
-{
-    const struct session_down *down = node_reports_session_down(&p->reports, n->name, peer->name);
-    const struct object *node = store_find(p->store, OBJ_NODE, "", n->name);
-    const char *unapplied = plan_peer_unapplied(p, at, peer);
-
-    if (node_reports_of(&p->reports, n->name) == NULL)
-        return (struct session){"unknown", "the speaker has not reported its sessions"};
-    if (node_reports_is_lost(&p->reports, n->name) || (node != NULL && node->node.is_silent))
-        return (struct session){"unknown", "the node is unreachable"};
-    if (unapplied != NULL)
-        return (struct session){down != NULL ? "down" : "unknown",
-                                arena_printf(a, PEER_UNAPPLIED_TEXT, unapplied)};
-    if (down != NULL)
-        return (struct session){"down", down->why};
-    if (n->speaker == SPEAKER_NOT_READY)
-        return (struct session){"unknown", "the speaker is not ready"};
-    if (!str_eq(n->configuration, "Valid"))
-        return (struct session){"unknown", "the speaker has not accepted the configuration"};
-    return (struct session){"established", ""};
-}
 
 /* `r`: what the node has reported, or NULL. */
 static void put_addresses(json_t *o, const struct peer *peer, const struct resolved_peer *r)
@@ -63,7 +34,7 @@ static void add_sessions(json_t *all, const struct plan *p, const struct node_st
         return;
     for (size_t i = 0; i < p->cfg->peer_count; i++) {
         const struct peer *peer = &p->cfg->peers[i];
-        const struct session s = session_of(p, n, at, peer, a);
+        const struct cluster_session s = cluster_session_of(p, n, at, peer, a);
         json_t *o;
 
         if (!bitset_has(&peer->nodes, at))

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "diagnose/plan_backends.h"
 
+#include "diagnose/own_pods.h"
 #include "diagnose/plan_answers.h"
 #include "diagnose/workloads.h"
 #include "model/selector.h"
@@ -113,7 +114,7 @@ static void explain_no_endpoints(struct plan_steps *h, const struct view *v, con
     if (pod == NULL)
         explain_no_pods(h, v, pods);
     else if (string_list_has(&v->plan->reports.silent, node))
-        h->evidence.lost = node_reports_trouble(&v->plan->reports, node, h->arena);
+        h->evidence.lost = own_pods_trouble(v->plan, node, h->arena);
     else
         h->evidence.no_endpoints = pod_problem(pod, h->arena);
     if (h->evidence.no_endpoints != NULL)
@@ -405,8 +406,7 @@ static void suspect_nodes(struct plan_steps *h, const struct view *v)
         for (size_t k = 0; k < slice->endpoint_count; k++) {
             const struct endpoint *e = &slice->endpoints[k];
             const struct problem *trouble =
-                endpoint_counts(e) ? node_reports_trouble(&v->plan->reports, e->node, h->arena)
-                                   : NULL;
+                endpoint_counts(e) ? own_pods_trouble(v->plan, e->node, h->arena) : NULL;
 
             if (trouble == NULL)
                 continue;

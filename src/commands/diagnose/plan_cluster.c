@@ -5,8 +5,10 @@
 #include "base/text.h"
 #include "config/config_upgrade.h"
 #include "decide/decide.h"
+#include "diagnose/own_pods.h"
 #include "diagnose/plan_answers.h"
 #include "diagnose/plan_backends.h"
+#include "diagnose/plan_cluster_sessions.h"
 #include "diagnose/plan_peers.h"
 #include "model/node_drain.h"
 #include "plan/plan_external.h"
@@ -131,32 +133,58 @@ static const char *names_text(struct cluster_status *s, struct string_list names
 
 /* --- problems: Pods --- */
 
+/* One problem for each reason. A reason may be NULL. */
+static void add_unready_speakers(struct cluster_status *s, const struct plan *p,
+                                 struct string_list nodes, const char **reasons)
+{
+    struct string_list same = names_new(s->arena, nodes.count);
+
+    for (size_t i = 0; i < nodes.count; i++) {
+        same.count = 0;
+        for (size_t k = i; k < nodes.count; k++) {
+            if (nodes.items[k] != NULL && str_eq(reasons[k], reasons[i]))
+                same.items[same.count++] = TAKE(nodes.items[k]);
+        }
+        if (same.count > 0)
+            problem_add(s, own_pods_speakers_not_ready(p, same, reasons[i], s->arena));
+    }
+}
+
 /* A node without a speaker is no problem, since it may be intended. */
 static void check_speakers(struct cluster_status *s, const struct plan *p)
 {
     struct string_list waiting = names_new(s->arena, s->node_count);
+    const char **reasons = arena_calloc(s->arena, s->node_count, sizeof(*reasons));
+    const struct problem *refused = own_pods_speaker_refused(p, s->arena);
     size_t count = 0;
 
     for (size_t i = 0; i < s->node_count; i++) {
         const struct node_status *n = &s->nodes[i];
+        const char *reason =
+            n->speaker != SPEAKER_READY ? own_pods_speaker_reason(p, n->name, s->arena) : NULL;
         const char *off =
             n->is_in_maintenance
                 ? arena_printf(s->arena, "%s is drained or cordoned, and is off", n->name)
                 : NULL;
 
         count += n->speaker != SPEAKER_NONE;
-        if (off != NULL)
+        if (off != NULL) {
             note_add(s, off, off);
-        else if (n->speaker != SPEAKER_NONE && (node_reports_is_lost(&p->reports, n->name) ||
-                                                string_list_has(&p->reports.silent, n->name)))
-            problem_add(s, node_reports_trouble(&p->reports, n->name, s->arena));
-        else if (n->speaker == SPEAKER_NOT_READY)
+        } else if (n->speaker != SPEAKER_NONE && (string_list_has(&p->reports.silent, n->name) ||
+                                                  node_reports_is_lost(&p->reports, n->name))) {
+            problem_add(s, own_pods_trouble(p, n->name, s->arena));
+        } else if (n->speaker == SPEAKER_NOT_READY || reason != NULL) {
+            reasons[waiting.count] = reason;
             waiting.items[waiting.count++] = n->name;
+        }
     }
-    if (count == 0)
-        problem_add(s, PROBLEM(s->arena, NO_SPEAKERS));
-    if (waiting.count > 0)
-        problem_add(s, PROBLEM(s->arena, SPEAKERS_NOT_READY, names_text(s, waiting)));
+    if (count == 0) {
+        problem_add(s, own_pods_no_speakers(p, s->arena));
+        return;
+    }
+    add_unready_speakers(s, p, waiting, reasons);
+    if (refused != NULL && count < s->node_count)
+        problem_add(s, refused);
 }
 
 static void check_links(struct cluster_status *s, const struct plan *p)
@@ -858,6 +886,8 @@ void cluster_status_fill(struct cluster_status *ret, const struct plan *p, enum 
     add_l2(&d, p);
     add_bgp(&d, p);
     take_drafts(&s, &d);
+    for (size_t i = 0; i < s.node_count; i++)
+        s.nodes[i].bgp_sessions = cluster_count_sessions(p, &s.nodes[i], s.arena);
     s.has_bgp = store_list(p->store, OBJ_BGP_PEER).count > 0 ||
                 store_list(p->store, OBJ_SERVICE_BGP_STATUS).count > 0;
     s.overview = overview_of(p, s.arena);

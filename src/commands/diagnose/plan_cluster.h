@@ -23,6 +23,7 @@ struct node_status {
     struct string_list addresses; /* announced by layer 2, sorted */
     struct string_list peers;     /* BGPPeers to which it announces, sorted */
     size_t bgp_services;          /* number of Services announced to them */
+    size_t bgp_sessions;          /* established, with or without routes */
 };
 
 struct service_summary {

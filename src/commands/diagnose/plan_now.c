@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "diagnose/plan_now.h"
 
+#include "diagnose/own_pods.h"
 #include "diagnose/plan_overview.h"
 #include "diagnose/plan_peers.h"
 #include "diagnose/survival.h"
@@ -362,7 +363,7 @@ static const struct problem *first_trouble(const struct plan *p, struct string_l
     const struct problem *trouble = NULL;
 
     for (size_t i = 0; trouble == NULL && i < nodes.count; i++)
-        trouble = node_reports_trouble(&p->reports, nodes.items[i], a);
+        trouble = own_pods_trouble(p, nodes.items[i], a);
     return trouble;
 }
 
@@ -371,10 +372,10 @@ static const struct problem *why_silent(const struct plan *p, const char *node, 
     const struct object *state = store_find(p->store, OBJ_CONFIGURATION_STATE, p->namespace,
                                             arena_printf(a, "speaker-%s", node));
     const struct object *pod = node_reports_pod(&p->reports, node);
-    const struct problem *trouble = node_reports_trouble(&p->reports, node, a);
+    const struct problem *trouble = own_pods_trouble(p, node, a);
 
     if (trouble != NULL || pod == NULL)
-        return trouble;
+        return trouble != NULL ? trouble : own_pods_all_speakers_fail(p, a);
     if (state == NULL || str_empty(state->configuration_state.error_summary))
         return PROBLEM(a, SPEAKER_SILENT, node, pod->meta.namespace, pod->meta.name);
     return PROBLEM(a, CONFIG_REFUSED, arena_printf(a, "the speaker on %s", node),

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "diagnose/plan_obstacles.h"
 
+#include "diagnose/own_pods.h"
 #include "base/similar.h"
 #include "diagnose/workloads.h"
 
@@ -119,6 +120,9 @@ const struct problem *plan_why_unannounced(const struct view *v, struct arena *a
     const struct object *slice = slice_without_nodes(v->decided);
     const struct problem *closer = NULL;
 
+    if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE &&
+        (closer = own_pods_all_speakers_fail(v->plan, a)) != NULL)
+        return closer;
     if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE && slice != NULL)
         return PROBLEM(a, ENDPOINT_WITHOUT_NODE, slice->meta.name);
     if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE && node != NULL)

@@ -5,6 +5,7 @@
 #include "decide/decide.h"
 #include "decide/decide_rivals.h"
 #include "diagnose/earlier_report.h"
+#include "diagnose/own_pods.h"
 #include "diagnose/survival.h"
 #include "plan/plan_nodes.h"
 
@@ -35,7 +36,7 @@ const struct problem *overview_no_controller(const struct plan *p, struct arena 
     const char *image;
 
     return p->is_listed[OBJ_POD] && count_ready(p, "controller", &image) == 0
-               ? PROBLEM(a, NO_CONTROLLER, p->namespace)
+               ? own_pods_no_controller(p, a)
                : NULL;
 }
 

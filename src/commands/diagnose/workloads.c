@@ -43,6 +43,11 @@ const char *workloads_path(enum workload_list list, const struct object *service
     case LIST_POLICIES:
         return arena_printf(a, "/apis/networking.k8s.io/v1/namespaces/%s/networkpolicies",
                             service->meta.namespace);
+    case LIST_OWN_PODS:
+        return arena_printf(a, "/api/v1/namespaces/%s/pods", service->meta.namespace);
+    case LIST_REFUSALS:
+        return arena_printf(a, "/api/v1/namespaces/%s/events?fieldSelector=reason%%3DFailedCreate",
+                            service->meta.namespace);
     case LIST_SERVICE:
         return arena_printf(a, "/api/v1/namespaces/%s/services?fieldSelector=metadata.name%%3D%s",
                             service->meta.namespace, part_service(service));

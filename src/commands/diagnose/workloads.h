@@ -18,6 +18,8 @@ enum workload_list {
     LIST_DEPLOYMENTS,
     LIST_STATEFUL_SETS,
     LIST_POLICIES,
+    LIST_OWN_PODS,      /* all in the namespace of `service`, which is SteelLB's */
+    LIST_REFUSALS,      /* the FailedCreate Events there */
     LIST_SERVICE,       /* the model does not keep the names of target ports */
     LIST_NODE,          /* nor the taints of a Node, which is passed as `service` */
     LIST_PODS,          /* those that the Service selects */

@@ -39,6 +39,7 @@ spec:
       containers:
         - name: controller
           {{- include "steellb.image" $role | nindent 10 }}
+          terminationMessagePolicy: FallbackToLogsOnError
           command: [{{ $own.command | default "/controller" | quote }}]
           args:
             {{- include "steellb.flags" $role | nindent 12 }}

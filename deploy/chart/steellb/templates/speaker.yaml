@@ -57,6 +57,7 @@ spec:
       containers:
         - name: speaker
           {{- include "steellb.image" $role | nindent 10 }}
+          terminationMessagePolicy: FallbackToLogsOnError
           command: [{{ $own.command | default "/speaker" | quote }}]
           args:
             {{- include "steellb.flags" $role | nindent 12 }}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Why a speaker or the controller does not run. The reasons need LIST_OWN_PODS and LIST_REFUSALS
+ * of diagnose/workloads.h. Without them, the problems only say where to look. */
+#pragma once
+
+#include "model/problem.h"
+#include "plan/plan.h"
+
+/* Whether those lists are worth reading. */
+bool own_pods_need_details(const struct plan *p);
+
+const struct problem *own_pods_no_controller(const struct plan *p, struct arena *a);
+const struct problem *own_pods_no_speakers(const struct plan *p, struct arena *a);
+
+/* Why the speaker for the node is not ready, as in "its Pod cannot be scheduled (...)". NULL if it
+ * has no such Pod, or the reason is not known. */
+const char *own_pods_speaker_reason(const struct plan *p, const char *node, struct arena *a);
+/* For speakers with the same reason, which may be NULL. */
+const struct problem *own_pods_speakers_not_ready(const struct plan *p, struct string_list nodes,
+                                                  const char *reason, struct arena *a);
+/* NULL unless Kubernetes currently refuses to create a speaker Pod. */
+const struct problem *own_pods_speaker_refused(const struct plan *p, struct arena *a);
+
+/* Why no speaker at all is ready. NULL if one is, or the reason is not known. */
+const struct problem *own_pods_all_speakers_fail(const struct plan *p, struct arena *a);
+
+/* node_reports_trouble, with the reason for a speaker that is not ready. */
+const struct problem *own_pods_trouble(const struct plan *p, const char *node, struct arena *a);

@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`status` says why a speaker or the controller does not run. A mock API server has what Kubernetes would write."""
+# ruff: noqa: F811
+import json
+import time
+
+import pytest
+
+from lab.bgp import bgp_peer
+from lab.objects import pod
+from test_causes import IPS, NAMESPACE, cluster, ready, server  # noqa: F401 - fixtures
+
+CONTROLLER = {"app": "metallb", "component": "controller"}
+LOG = json.dumps({"level": "error", "msg": "cannot serve the metrics", "error": "port 9120: Address already in use"})
+VIOLATION = 'violates PodSecurity "baseline:latest": host namespaces (hostNetwork=true)'
+
+
+def problems(cluster):
+    return "\n".join(cluster.ask("status", "-o", "json").json["problems"])
+
+
+def crashing(made, message):
+    ended = {"terminated": {"exitCode": 1, "reason": "Error", "message": message}}
+    container = {"name": "main", "state": {"waiting": {"reason": "CrashLoopBackOff"}}, "lastState": ended}
+    return {**made, "status": {**ready("False"), "containerStatuses": [container]}}
+
+
+def remove_speakers(cluster, *names):
+    for name in names:
+        del cluster.api.objects["pods", NAMESPACE, f"speaker-{name}"]
+
+
+def reject(cluster, age_s):
+    cluster.api.put("events", {
+        "apiVersion": "v1", "kind": "Event", "metadata": {"name": "a", "namespace": NAMESPACE}, "reason": "FailedCreate",
+        "involvedObject": {"kind": "DaemonSet", "name": "metallb-speaker"},
+        "message": f'Error creating: pods "a" is forbidden: {VIOLATION}',
+        "lastTimestamp": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - age_s))})
+
+
+def test_speakers_that_crash_are_grouped_by_their_error(cluster):
+    cluster.api.put("pods", *(crashing(pod(f"speaker-{name}", name), "" if name == "oak" else f"cut off\n{LOG}\n") for name in IPS))
+    found = problems(cluster)
+    assert "not ready on elm, fir: its Pod exits with an error (cannot serve the metrics: port 9120: Address already in use); stop" in found
+    assert "not ready on oak: its Pod is in CrashLoopBackOff" in found
+
+
+def test_explain_has_the_reason_if_no_speaker_runs(cluster):
+    del cluster.api.objects["servicel2statuses", NAMESPACE, cluster.owner + "web"]
+    cluster.api.put("pods", *(crashing(pod(f"speaker-{name}", name), LOG) for name in IPS))
+    for name in IPS:
+        del cluster.api.objects["configurationstates", NAMESPACE, f"speaker-{name}"]
+    cluster.expect("broken", "Address already in use")
+    remove_speakers(cluster, *IPS)
+    reject(cluster, 60)
+    cluster.expect("broken", "violates PodSecurity")
+    assert len(cluster.ask("status", "-o", "json").json["causes"]) == 1
+
+
+def test_a_speaker_whose_host_port_is_taken(cluster):
+    made = pod("speaker-oak", "")
+    terms = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["oak"]}]}]
+    made["spec"]["affinity"] = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": terms}}}
+    made["status"] = {"phase": "Pending", "conditions": [{"type": "PodScheduled", "status": "False", "message": "no free ports"}]}
+    cluster.api.put("pods", made)
+    assert "not ready on oak: its Pod cannot be scheduled (no free ports); stop the program" in problems(cluster)
+
+
+@pytest.mark.parametrize("missing", [["oak"], list(IPS)], ids=["one", "all"])
+def test_pod_security(cluster, missing):
+    remove_speakers(cluster, *missing)
+    reject(cluster, 60)
+    assert f"is rejected ({VIOLATION}); run `kubectl label --overwrite namespace {NAMESPACE} " in problems(cluster)
+    reject(cluster, 3000)
+    assert "PodSecurity" not in problems(cluster)
+
+
+def test_a_rejection_is_over_once_a_pod_was_created(cluster):
+    remove_speakers(cluster, "oak")
+    reject(cluster, 60)
+    made = cluster.api.objects["pods", NAMESPACE, "speaker-elm"]
+    made["metadata"]["creationTimestamp"] = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    cluster.api.put("pods", made)
+    assert "PodSecurity" not in problems(cluster)
+
+
+def test_the_controller(cluster):
+    cluster.api.put("pods", crashing(pod("controller", "elm", labels=CONTROLLER), LOG))
+    assert "gets an address: its Pod exits with an error (cannot serve the metrics" in problems(cluster)
+    cluster.silence("elm")
+    first = problems(cluster).splitlines()[0]
+    assert "its node elm is down or disconnected. Existing IPs keep working" in first and "log" not in first
+
+
+def test_bgp_peers_counts_sessions_without_routes(cluster):
+    cluster.api.put("bgppeers", bgp_peer("tor", "192.0.2.254"))
+    cluster.report("oak", sessionsDown=[{"peer": "tor", "why": "refused"}])
+    assert [line.split()[-2:] for line in cluster.ask("status").out.splitlines()[1:4]] == [["1", "0"], ["1", "0"], ["0", "0"]]
