@@ -281,7 +281,7 @@ def test_status(running, viewer):
     ours = json.loads(subprocess.check_output([binary(), "version", "--json"]))
     version = ours["steellb"] + (f" ({ours['commit']})" if ours["commit"] else "")
     assert lines[5:11] == ["controller      1 ready", f"speakers        3 of version {version}",
-                           "gossip          all speakers see each other", "fast detection  in effect",
+                           "gossip          all speakers see each other", "fast detection  in effect, with a failure timeout of 3 s",
                            "pool            home: 1 of 16 addresses in use",
                            "features        connection-forwarding is not enabled on elm"]
     assert [line.split()[:2] for line in lines[1:4]] == [[n, "ready"] for n in sorted(NODES)]

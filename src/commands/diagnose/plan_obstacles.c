@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "diagnose/plan_obstacles.h"
 
-#include "diagnose/own_pods.h"
 #include "base/similar.h"
+#include "diagnose/own_pods.h"
 #include "diagnose/workloads.h"
 
 #include <string.h>
