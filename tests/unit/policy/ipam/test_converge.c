@@ -408,6 +408,57 @@ static void test_a_pool_loses_one_family(void **state)
     TURNS("it never had both", {"g", one, "one: 1.2.3.0", "AdditionalAssignFailed", ""});
 }
 
+#define ANY_BACKENDS .annotations = "steellb.io/share=any-backends"
+
+static void test_edits_of_a_service(void **state)
+{
+    (void)state;
+    TURNS(
+        "another second address",
+        {"a",
+         {.policy = RDS, .cluster = DUAL, .lb_ips = "1.2.3.0,1000::1", .status = "1.2.3.0,1000::"},
+         "default: 1.2.3.0 1000::1",
+         "IPAllocated",
+         ""});
+    /* Each of these edits may let a waiting Service share the address. */
+    TURNS("what it frees",
+          {"d", {.share = "k", .ports = "TCP/80"}, "one: 1.2.3.0", "IPAllocated", ""},
+          {NULL, {.share = "k", .ports = "TCP/81", .status = "1.2.3.0"}, "one: 1.2.3.0", "", "r"},
+          {NULL, {.share = "l", .ports = "TCP/81", .status = "1.2.3.0"}, "one: 1.2.3.0", "", "r"},
+          {NULL,
+           {ANY_BACKENDS, .share = "l", .ports = "TCP/81", .status = "1.2.3.0"},
+           "one: 1.2.3.0",
+           "",
+           "r"});
+    TURNS("other backends",
+          {"d",
+           {ANY_BACKENDS, .name = "a", .share = "k", .local = "x=1", .ports = "TCP/80"},
+           "one: 1.2.3.0",
+           "IPAllocated",
+           ""},
+          {NULL,
+           {ANY_BACKENDS, .name = "b", .share = "k", .local = "x=2", .ports = "TCP/81"},
+           "one: 1.2.3.0",
+           "IPAllocated",
+           ""});
+    TURNS("its port is taken on the requested address",
+          {"a",
+           {.name = "a", .share = "k", .ports = "TCP/80"},
+           "default: 1.2.3.0",
+           "IPAllocated",
+           ""},
+          {NULL,
+           {.name = "b", .share = "k", .ports = "TCP/80"},
+           "default: 1.2.3.1",
+           "IPAllocated",
+           ""},
+          {NULL,
+           {.name = "b", .share = "k", .ports = "TCP/80", .lb_ip = "1.2.3.0", .status = "1.2.3.1"},
+           "-",
+           "AllocationFailed",
+           "r"});
+}
+
 static void test_a_withheld_address(void **state)
 {
     CLEANUP(ipam_freep) struct ipam *m = ipam_new();
@@ -508,6 +559,7 @@ int main(void)
         cmocka_unit_test(test_families),
         cmocka_unit_test(test_a_valid_address_stays),
         cmocka_unit_test(test_a_pool_loses_one_family),
+        cmocka_unit_test(test_edits_of_a_service),
         cmocka_unit_test(test_a_withheld_address),
         cmocka_unit_test(test_sharing),
         cmocka_unit_test(test_class),
