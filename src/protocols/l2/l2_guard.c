@@ -39,6 +39,7 @@ struct check {
     struct mono polled;
     struct mono link_test; /* since when the link has to receive a frame; unset: it does not */
     bool was_silent;       /* it had received none at the end of the previous check */
+    bool is_blind;         /* it was taken on a silent link, and no check has confirmed that */
     bool has_claimed;      /* a gratuitous round was let through */
     struct reply *replies; /* owned; they wait for the result */
     bool holds_replies;    /* nothing has shown yet that the link works */
@@ -171,7 +172,7 @@ static bool awaits_check(struct guard *g, struct check *c, struct mono now)
 static void end_link_test(struct check *c)
 {
     c->link_test = (struct mono){0};
-    c->was_silent = false;
+    c->was_silent = c->is_blind = false;
 }
 
 static bool lacks_peers(const struct guard *g)
@@ -182,7 +183,8 @@ static bool lacks_peers(const struct guard *g)
 static struct owner_tag tag_of(const struct guard *g, struct ip ip)
 {
     const struct check *c = check_find(g, ip);
-    bool is_connected = g->standing < STANDING_RESUMED;
+    bool is_connected = g->standing == STANDING_MAJORITY ||
+                        (g->standing < STANDING_RESUMED && (c == NULL || !c->is_blind));
     enum owner_rank rank = is_connected ? RANK_CONNECTED_HAS : RANK_ISOLATED_HAS;
 
     if (!announces(g->l2, ip))
@@ -541,8 +543,10 @@ static bool repeats_check(struct guard *g, struct check *c, struct mono now)
         owner_listen(g->l2, c->ip, rule_of(g, c));
     else
         c->link_test = (struct mono){0};
-    if (c->was_silent ? claims_blindly(g, c, now) : !was_silent)
+    if (c->was_silent ? claims_blindly(g, c, now) : !was_silent) {
+        c->is_blind = c->was_silent;
         return false;
+    }
     check_start(g, c, c->was_silent ? PATIENCE_MEDIUM : PATIENCE_SHORT, now);
     return true;
 }

@@ -295,6 +295,18 @@ static void a_dead_gateway_prevents_no_failover(void **state)
     assert_int_equal(fake_responders.rounds, 2);
 }
 
+/* An owner that has just heard this node again ranks as isolated. */
+static void an_ip_taken_on_a_silent_link_yields_to_its_owner(void **state)
+{
+    begin(state, STANDING_NO_MAJORITY, 0);
+    fake_gateway_put(vip(GATEWAY));
+    pass(3000);
+    assert_false(replies_to_node(RANK_ISOLATED_HAS, SELF + 1));
+    client_asks(vip(GATEWAY));
+    pass(250);
+    assert_true(replies_to_node(RANK_ISOLATED_HAS, SELF + 1));
+}
+
 static void each_ip_gets_its_round_on_a_silent_link_with_a_limit(void **state)
 {
     begin(state, STANDING_ISOLATED, 10);
@@ -593,6 +605,7 @@ int main(void)
         BOTH_FAMILIES(an_answer_on_another_link_delays_no_failover),
         BOTH_FAMILIES(takes_nothing_during_a_short_silence),
         BOTH_FAMILIES(sends_one_round_while_the_link_receives_nothing),
+        BOTH_FAMILIES(an_ip_taken_on_a_silent_link_yields_to_its_owner),
         BOTH_FAMILIES(each_ip_gets_its_round_on_a_silent_link_with_a_limit),
         BOTH_FAMILIES(a_neighbour_that_answers_ends_the_wait),
         BOTH_FAMILIES(on_a_bridge_a_neighbour_may_be_a_guest),
