@@ -25,7 +25,8 @@ RESET = struct.pack("ii", 1, 0)
 
 
 class Traffic(threading.Thread):
-    """A client sends the low byte of its port, and the Pod repeats it twice a second. Most connections are short."""
+    """A client sends the low byte of its port, and the Pod repeats it twice a second. Most connections are short, and a few
+    last long enough to be given back."""
 
     def __init__(self, site):
         super().__init__(daemon=True)
@@ -43,7 +44,8 @@ class Traffic(threading.Thread):
         s.bind(("", port))
         s.connect_ex((VIPS[0], 80))
         self.selector.register(s, selectors.EVENT_WRITE, port)
-        heapq.heappush(self.ends, (time.monotonic() + self.random.choice([0.2] * 6 + [4 * self.random.random()]), port, s))
+        life = self.random.choices([0.2, 4 * self.random.random(), 15 * self.random.random()], [84, 14, 2])[0]
+        heapq.heappush(self.ends, (time.monotonic() + life, port, s))
 
     def on_ready(self, s, port):
         if s is self.listener:
@@ -145,13 +147,14 @@ def test_no_client_gets_another_clients_data(net, reuses):
             chain check {{\n{rules}\n}}
             chain c {{ type filter hook prerouting priority raw; ip saddr {VIPS[0]} tcp flags & psh != 0 goto check; }}\n}}\n""")
         named = Counter(net, ["client"], f"ip saddr {VIPS[0]} tcp flags & psh != 0 tcp dport & 255 == 7 @ih,0,8 == 7")
-        traffic, adopted = Traffic(site), 0
+        traffic, adopted, given_back = Traffic(site), 0, 0
         traffic.start()
         events = itertools.cycle([stall_and_die, seem_dead, die, lambda s: restart(s, "oak"), stall_and_die, lambda s: restart(s, "fir")])
         try:
             for turn, event in enumerate(events):
                 time.sleep(5)
                 adopted = max(adopted, site.status("fir").get("protection", {}).get("adopted", 0))
+                given_back = max(given_back, site.status("fir").get("protection", {}).get("givenBack", 0))
                 if turn >= 3 and traffic.opened >= reuses + PORTS:
                     break
                 assert traffic.is_alive() and turn < 300
@@ -159,6 +162,6 @@ def test_no_client_gets_another_clients_data(net, reuses):
         finally:
             traffic.is_over = True
             traffic.join()
-        assert adopted > 0 and named() > 0
+        assert adopted > 0 and given_back > 0 and named() > 0
         assert [line for line in net.run("client", "nft", "list", "table", "ip", "leaks").splitlines()
                 if "counter" in line and "packets 0 " not in line] == []
