@@ -88,40 +88,40 @@ static void note_absent(struct shadow_peers *p, const char *node, bool is_dead)
 
 /* A crashed node drops the packets of adopted connections, so every node must ask it last. Earlier
  * releases do not, and neither do nodes that still hear its speaker. */
-static bool may_adopt_after_crash(const struct membership *m, const struct relay_fsm *f)
+static bool may_adopt_after_crash(const struct relay_fsm *f, bool is_isolated)
 {
     for (const struct relay_peer *peer = f->peers; peer < f->peers + f->count; peer++) {
         if (peer->is_verified && peer->member != RELAY_MEMBER_DEAD && !peer->gives_back)
             return false;
     }
-    return membership_self(m).state != SELF_ISOLATED;
+    return !is_isolated;
 }
 
-static void read_link(struct shadow_peers *p, const struct membership *m, const struct relay_fsm *f,
+static void read_link(struct shadow_peers *p, const struct relay_fsm *f, bool is_isolated,
                       struct mono now)
 {
     for (const struct relay_peer *peer = f->peers; peer < f->peers + f->count; peer++) {
         if (!relay_peer_is_settled(peer, now))
             note_absent(p, peer->node,
-                        peer->shuts_down ||
-                            (peer->member == RELAY_MEMBER_CRASHED && may_adopt_after_crash(m, f)));
+                        peer->shuts_down || (peer->member == RELAY_MEMBER_CRASHED &&
+                                             may_adopt_after_crash(f, is_isolated)));
     }
 }
 
-bool shadow_peers_read_health(struct shadow_peers *p, const struct membership *m,
-                              const struct relay_links *links, struct mono now)
+bool shadow_peers_read_health(struct shadow_peers *p, const struct peer_states *states,
+                              bool is_isolated, const struct relay_links *links, struct mono now)
 {
     const struct shadow_peer_list old = TAKE_STRUCT(p->absent);
     bool has_death = false;
 
-    MAP_EACH (&membership_peers(m)->peers, e) {
+    MAP_EACH (&states->peers, e) {
         const struct known_node *n = e->value;
 
         if (n->is_watched && (n->health.state == PEER_DEAD || n->health.state == PEER_SPEAKER_DOWN))
             note_absent(p, n->name, n->health.state == PEER_DEAD);
     }
     for (size_t i = 0; i < links->count; i++)
-        read_link(p, m, &links->items[i]->fsm, now);
+        read_link(p, &links->items[i]->fsm, is_isolated, now);
     for (size_t i = 0; i < p->absent.count; i++)
         has_death |= p->absent.items[i].value == SHADOW_PEER_DEAD &&
                      value_of(&old, p->absent.items[i].id, 0) != SHADOW_PEER_DEAD;

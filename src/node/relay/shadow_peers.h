@@ -28,6 +28,6 @@ bool shadow_peers_is_keeper(const struct shadow_peers *p, uint64_t peer);
 
 /* Returns whether a node has died since the last call. One that shuts down or has lost its speaker
  * counts as dead, because its kernel can answer long after it has lost its conntrack entries. */
-bool shadow_peers_read_health(struct shadow_peers *p, const struct membership *m,
-                              const struct relay_links *links, struct mono now);
+bool shadow_peers_read_health(struct shadow_peers *p, const struct peer_states *states,
+                              bool is_isolated, const struct relay_links *links, struct mono now);
 enum shadow_health shadow_peers_health(const struct shadow_peers *p, uint64_t peer);

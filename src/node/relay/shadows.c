@@ -340,10 +340,14 @@ static void hold(struct shadows *s)
 
 void shadows_on_members(struct shadows *s)
 {
+    const struct membership *m;
+
     if (!is_on(s))
         return;
+    m = s->checks.options->membership;
     relay_members_update(s->members, mono_now());
-    if (!shadow_peers_read_health(&s->peers, s->checks.options->membership, s->checks.links,
+    if (!shadow_peers_read_health(&s->peers, membership_peers(m),
+                                  membership_self(m).state == SELF_ISOLATED, s->checks.links,
                                   mono_now()))
         return;
     hold(s);

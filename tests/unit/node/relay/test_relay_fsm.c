@@ -478,10 +478,40 @@ static void resets_are_held_back_while_peers_may_be_missing(void **state)
     assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 1000);
 }
 
+/* Its outdated entries would swallow the packets of the adopted connections. */
+static void a_crashed_peer_is_asked_last_and_its_flows_are_searched_again(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
+    struct relay_peer *a = relay_fsm_find(&r->fsm, "a");
+    uint8_t work[RELAY_PEERS_MAX];
+    bool forgets = false;
+
+    (void)state;
+    a->shadow_epoch = 1;
+    seconds(r, 3, NULL);
+    relay_fsm_on_death(&r->fsm, a, r->fsm.read);
+    set_member(r, "a", RELAY_MEMBER_CRASHED);
+    assert_asked(r, "bca");
+    assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 1500);
+    for (int i = 0; i < 3; i++) {
+        one_round(r, RELAY_ROUND_NS, NULL);
+        (void)relay_fsm_plan(&r->fsm, r->fsm.read, &r->order, work);
+        forgets |= (work[2] & RELAY_FORGET) != 0;
+        assert_true(i > 0 || !forgets); /* the adoption may not have ended */
+        relay_fsm_on_death(&r->fsm, a, r->fsm.read);
+    }
+    assert_true(forgets);
+    set_member(r, "a", RELAY_MEMBER_ALIVE);
+    assert_asked(r, "abc");
+    a->node[0] = '\0'; /* it was down when this speaker started */
+    assert_asked(r, "bca");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_peer_is_asked_last_and_then_not_at_all),
+        cmocka_unit_test(a_crashed_peer_is_asked_last_and_its_flows_are_searched_again),
         cmocka_unit_test(a_live_peer_may_miss_tests_for_half_a_minute),
         cmocka_unit_test(with_balancing_small_tests_keep_a_peer_on_a_full_link),
         cmocka_unit_test(a_live_peer_that_has_lost_the_link_gets_no_extra_time),

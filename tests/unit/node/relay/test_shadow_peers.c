@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which peers keep shadows. The test fills in the links.
- */
+/* Which peers keep shadows, lose their connections and get them back. */
 #include "relay/shadow_peers.h"
 
 #include "relay/handoff_post.h"
@@ -22,6 +21,8 @@ static struct lab {
     struct shadow_peers peers;
     struct relay_link link[LINKS], *items[LINKS];
     struct relay_links links;
+    struct known_node fir;
+    bool is_isolated;
 } lab;
 
 static struct relay_peer *peer(size_t link, size_t node)
@@ -139,6 +140,96 @@ static void a_peer_without_the_feature_is_unsure_until_it_has_it(void **state)
     assert_int_equal(shadow_peers_health(&lab.peers, handoff_id_of("fir")), SHADOW_PEER_ALIVE);
 }
 
+/* --- health --- */
+
+#define NOW ((struct mono){1000 * NS_PER_SEC})
+
+static bool has_new_death(void)
+{
+    struct peer_states states = {0};
+    static char name[] = "fir";
+    bool result;
+
+    lab.fir.name = name;
+    (void)map_put_str(&states.peers, "fir", &lab.fir);
+    result = shadow_peers_read_health(&lab.peers, &states, lab.is_isolated, &lab.links, NOW);
+    map_done(&states.peers);
+    return result;
+}
+
+static enum shadow_health health_of_fir(void)
+{
+    (void)has_new_death();
+    return shadow_peers_health(&lab.peers, handoff_id_of("fir"));
+}
+
+static void each_death_is_reported_once(void **state)
+{
+    (void)state;
+    lab.fir.health.state = PEER_DEAD;
+    assert_int_equal(health_of_fir(), SHADOW_PEER_ALIVE); /* it is no longer in the cluster */
+    lab.fir.is_watched = true;
+    for (int i = 0; i < 2; i++) {
+        lab.fir.health.state = PEER_SPEAKER_DOWN;
+        assert_false(has_new_death());
+        assert_int_equal(health_of_fir(), SHADOW_PEER_UNSURE);
+        lab.fir.health.state = PEER_DEAD;
+        assert_true(has_new_death());
+        peer(0, FIR)->shuts_down = peer(1, FIR)->shuts_down = i == 1;
+        assert_false(has_new_death());
+        assert_int_equal(health_of_fir(), SHADOW_PEER_DEAD);
+    }
+}
+
+static void a_shutdown_counts_as_a_death_but_a_restart_does_not(void **state)
+{
+    (void)state;
+    peer(0, FIR)->member = RELAY_MEMBER_LEFT;
+    assert_int_equal(health_of_fir(), SHADOW_PEER_UNSURE);
+    peer(1, FIR)->shuts_down = true;
+    assert_true(has_new_death());
+    assert_int_equal(health_of_fir(), SHADOW_PEER_DEAD);
+}
+
+static void a_crash_counts_only_if_all_nodes_ask_that_one_last(void **state)
+{
+    (void)state;
+    peer(0, FIR)->member = RELAY_MEMBER_CRASHED;
+    peer(0, FIR)->gives_back = true;
+    assert_int_equal(health_of_fir(), SHADOW_PEER_UNSURE);
+    peer(0, ELM)->member = RELAY_MEMBER_DEAD;
+    assert_int_equal(health_of_fir(), SHADOW_PEER_DEAD);
+    peer(0, ELM)->member = RELAY_MEMBER_ALIVE;
+    peer(0, ELM)->gives_back = true;
+    assert_int_equal(health_of_fir(), SHADOW_PEER_DEAD);
+    lab.is_isolated = true;
+    assert_int_equal(health_of_fir(), SHADOW_PEER_UNSURE);
+    lab.is_isolated = false;
+    peer(0, FIR)->member = RELAY_MEMBER_NO_SPEAKER;
+    assert_int_equal(health_of_fir(), SHADOW_PEER_UNSURE);
+}
+
+static void a_peer_is_alive_once_it_has_been_back_and_passed_a_test_on_each_link(void **state)
+{
+    struct relay_peer *p = peer(1, FIR);
+
+    (void)state;
+    p->member_since = p->passed = mono_add(NOW, -2 * NS_PER_SEC);
+    for (int fault = 0; fault < 5; fault++) {
+        const struct relay_peer good = *p;
+
+        assert_int_equal(health_of_fir(), SHADOW_PEER_ALIVE);
+        p->is_verified = fault != 0;
+        p->is_cut_off = fault == 1;
+        p->silent_ns = fault == 2 ? NS_PER_SEC : 0;
+        p->passed.ns -= fault == 3;
+        if (fault == 4)
+            p->member_since = p->passed = mono_add(NOW, -NS_PER_SEC);
+        assert_int_equal(health_of_fir(), SHADOW_PEER_UNSURE);
+        *p = good;
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -148,6 +239,10 @@ int main(void)
         TEST(a_keeper_needs_one_verified_link_and_each_return_is_reported),
         TEST(a_keeper_needs_a_running_speaker_with_the_feature),
         TEST(a_peer_without_the_feature_is_unsure_until_it_has_it),
+        TEST(each_death_is_reported_once),
+        TEST(a_shutdown_counts_as_a_death_but_a_restart_does_not),
+        TEST(a_crash_counts_only_if_all_nodes_ask_that_one_last),
+        TEST(a_peer_is_alive_once_it_has_been_back_and_passed_a_test_on_each_link),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
