@@ -23,6 +23,7 @@ nav:
       - services.md
       - addresses.md
       - sharing.md
+      - balancing.md
       - node-ips.md
       - bgp-recipes.md
   - Operations:

@@ -19,8 +19,8 @@ FLAGS = ("--forward-connections", "--fast-detect=auto")
 
 def example(**spec):
     """The Service of the manual, with the lab's name, IPs and target port."""
-    section = (ROOT / "docs/connections.md").read_text().partition("## Balance connections")[2]
-    made = yaml.safe_load(section.split("```yaml")[1].split("```")[0])
+    page = (ROOT / "docs/balancing.md").read_text()
+    made = yaml.safe_load(page.split("```yaml")[1].split("```")[0])
     inner = ["192.0.2.1", "2001:db8:ff::1"]
     made["metadata"].update(name="web", namespace="default")
     made["spec"].update({"ipFamilies": list(FAMILIES), "ipFamilyPolicy": "RequireDualStack", "clusterIP": inner[0], "clusterIPs": inner,
