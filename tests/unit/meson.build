@@ -315,6 +315,7 @@ foreach name, deps : {
   'netfilter/held_sweep': [wrapped_conntrack, netfilter],
   'netfilter/restamp_table': [wrapped_netlink, netfilter],
   'netfilter/rules_process': [fake_clock, netfilter],
+  'netfilter/return_places': [netfilter],
   'netfilter/rules_wire': [netfilter],
   'netfilter/shadow_kernel': [conntrack_lab, netfilter],
   'netfilter/stale_flows': [fake_clock, netfilter],

@@ -202,6 +202,7 @@ static int start_rules_process(struct speaker *sp, struct err *err)
         .masquerade_mark = o->masquerade_mark,
         .forwards_connections = o->forwards_connections && speaker_options_has_membership(o),
         .return_path = o->return_path,
+        .keeps_return_path = true,
         .seccomp = o->seccomp,
     };
 

@@ -394,6 +394,7 @@ void announcer_configure(struct announcer *a, struct snapshot *cfg, const struct
     moves_configure(&a->moves, cfg);
     update_med(a);
     peering_set_config(a->peering, cfg, index, node->internal_v4, node->internal_v6);
+    announcer_renew_returns(a);
     drain_clock_set(&a->drain, index >= 0 ? a->node.drain : NODE_DRAIN_NO, !a->is_complete);
     mac_owners_set_alone(a->mac_owners, cfg->nodes.count < 2);
     if (old != cfg)
@@ -612,6 +613,7 @@ NODISCARD static int open_peering(struct announcer *a, struct err *err)
         .interfaces = l2_interfaces(a->l2),
         .listen_port = a->options.bgp_listen_port,
         .return_path = a->options.return_path,
+        .returns = a->returns,
         .role = a->options.bgp_role,
         .event = on_peer,
         .holder_changed = on_holder_changed,
@@ -773,6 +775,8 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
     if (r == 0)
         r = open_l2(a, err);
     if (r == 0)
+        announcer_open_returns(a);
+    if (r == 0)
         r = open_peering(a, err);
     if (r == 0)
         r = open_monitor(a, err);
@@ -817,6 +821,7 @@ void announcer_stop(struct announcer *a)
     a->tools.prober = prober_free(a->tools.prober);
     a->tools.routes = routes_free(a->tools.routes);
     a->peering = peering_free(a->peering);
+    announcer_close_returns(a);
     timer_stop(&a->sessions_changed);
     a->l2 = l2_free(a->l2);
     pool_links_done(&a->pool_links);

@@ -58,6 +58,7 @@ struct announcer {
     struct path_mtu *path_mtu;           /* NULL: off */
     struct address_rules *address_rules; /* NULL: off */
     struct relay *relay;                 /* NULL: off */
+    struct return_path *returns;         /* NULL: off */
     bool is_complete;                    /* every Service was evaluated once */
     struct mono started; /* since then it is complete, and has heard the other speakers */
     struct ip held[HELD_ADDRESSES_MAX]; /* by other processes of this host */
@@ -83,5 +84,9 @@ void announcer_each_target(void *arg, struct ip ip, uint16_t port,
                            void (*fn)(void *fn_arg, const char *node), void *fn_arg);
 void announcer_open_relay(struct announcer *a, void (*changed)(void *arg));
 void announcer_choose_timeout(struct announcer *a); /* of the failure detection; needs members */
+/* announcer_returns.c */
+void announcer_open_returns(struct announcer *a);
+void announcer_renew_returns(struct announcer *a); /* after a change of configuration or links */
+void announcer_close_returns(struct announcer *a);
 /* announcer_watch.c: sets the probes of the Service. `verdict` NULL: none. */
 void announcer_watch(struct announcer *a, struct announced *s, const struct node_verdict *verdict);

@@ -18,6 +18,7 @@
 #include "net/interfaces.h"
 
 struct peering;
+struct return_path;
 
 /* In sessions that two processes of this host want: see peering_share.h. */
 enum peering_role { PEERING_ALONE, PEERING_CARRIER, PEERING_LENDER };
@@ -29,6 +30,7 @@ struct peering_options {
         *interfaces;      /* must outlive the peering; call peering_on_interfaces after changes */
     uint16_t listen_port; /* --bgp-listen-port; 0: does not listen */
     bool return_path;     /* --return-path: the annotation steellb.io/return has an effect */
+    struct return_path *returns; /* borrowed; NULL without the capability NET_ADMIN */
     enum peering_role role;
     /* What happened to a peer, for Events and the log. May be NULL; must not free the peering. */
     void (*event)(void *arg, enum bgp_event event, const char *peer, const char *text);
@@ -57,6 +59,7 @@ void peering_set_failover_med(struct peering *peering, uint32_t med);
 /* Makes routers prefer any other node, with GRACEFUL_SHUTDOWN and a high MED on all routes. */
 void peering_set_last_resort(struct peering *peering, bool is_last_resort);
 void peering_on_interfaces(struct peering *peering);
+void peering_on_returns(struct peering *peering); /* return_path_obstacle may have changed */
 
 /* The privileges to keep (net/privileges.h): raw sockets for interfaces that appear later, and
  * listening on a port below 1024. TCP MD5 needs none. */

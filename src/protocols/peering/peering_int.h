@@ -138,13 +138,6 @@ struct route_groups {
     struct timer late_due;
 };
 
-/* State of the return path: replies leave by the interface of the request (peering_return.c). */
-struct returns {
-    struct return_path *path; /* NULL: not on this node */
-    const char *missing;      /* why not */
-    struct timer due;
-};
-
 /* BFD sessions that end after BGP (peering_parting.c). */
 struct parting {
     struct bfd_user **users;
@@ -181,7 +174,7 @@ struct peering {
     struct vrf_id *ids;
     size_t id_count, id_cap;
     struct route_groups groups;
-    struct returns returns;
+    struct timer returns_due; /* peering_return.c */
     struct parting parting;
     struct share share;
 };

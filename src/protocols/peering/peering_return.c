@@ -12,18 +12,16 @@
 #include "base/log.h"
 #include "base/mem.h"
 
-#include <errno.h>
-
 static const char no_flag[] = "this process runs without --return-path; set speaker.returnPath in "
                               "the values of the Helm chart";
 static const char no_capability[] = "the capability NET_ADMIN is missing";
-static const char no_netlink[] = "netlink is not available";
 
 /* --- the routers --- */
 
 struct route_list {
     struct return_route *items;
     size_t count;
+    bool lacks_session;
 };
 
 /* False if the peer is unknown, on this host, or behind an interface that is down. */
@@ -67,22 +65,29 @@ static bool has_session(const struct peering *peering, const struct peering_peer
            v.state == BGP_STATE_ESTABLISHED;
 }
 
-static void add_routes(struct peering *peering, struct route_list *l, bool with_session)
+static bool carries(const struct peering_peer *p, const struct return_route *route)
 {
-    static const enum ip_family families[] = {IP_V4, IP_V6};
-    size_t before = l->count;
+    return peer_carries(p->cfg, route->family) &&
+           (route->family == IP_V4 || route->router.family == IP_V6);
+}
+
+static void add_routes(struct peering *peering, struct route_list *l, enum return_use use)
+{
+    const size_t before = use == RETURN_DOUBTFUL ? l->count : 0;
 
     for (size_t i = 0; i < peering->peer_count; i++) {
         const struct peering_peer *p = peering->peers[i];
         struct return_route route;
 
-        if (!find_router(peering, p, &route) || has_session(peering, p) != with_session)
+        if (!p->cfg->returns_same_way || has_session(peering, p) != (use == RETURN_CERTAIN))
             continue;
-        for (size_t f = 0; f < ARRAY_SIZE(families); f++) {
-            route.family = families[f];
-            if (peer_carries(p->cfg, route.family) &&
-                (route.family == IP_V4 || route.router.family == IP_V6) &&
-                !has_route(l, before, &route, NULL) &&
+        l->lacks_session |= use != RETURN_CERTAIN;
+        if (!find_router(peering, p, &route))
+            continue;
+        route.use = use;
+        for (size_t f = 0; f < RETURN_FAMILIES; f++) {
+            route.family = return_family(f);
+            if (carries(p, &route) && !has_route(l, before, &route, NULL) &&
                 !has_route(l, l->count, &route, &route.router))
                 l->items[l->count++] = route;
         }
@@ -113,18 +118,24 @@ static struct prefix *collect_addresses(const struct snapshot *cfg, size_t *ret_
 
 static const char *find_obstacle(struct peering *peering, const struct peering_peer *p)
 {
+    enum return_obstacle o = RETURN_WORKS;
     struct return_route route;
 
     if (!p->cfg->returns_same_way)
         return NULL;
-    if (peering->returns.path == NULL)
-        return peering->returns.missing;
-    return find_router(peering, p, &route)
-               ? return_path_obstacle(peering->returns.path, route.ifindex)
-               : NULL;
+    if (!peering->options.return_path || peering->options.returns == NULL)
+        return peering->options.return_path ? no_capability : no_flag;
+    if (!find_router(peering, p, &route))
+        return NULL;
+    for (size_t f = 0; f < RETURN_FAMILIES && o == RETURN_WORKS; f++) {
+        route.family = return_family(f);
+        if (carries(p, &route))
+            o = return_path_obstacle(peering->options.returns, RETURN_ROUTERS, &route);
+    }
+    return return_obstacle_text(o);
 }
 
-static void tell_obstacles(struct peering *peering)
+void peering_on_returns(struct peering *peering)
 {
     for (size_t i = 0; i < peering->peer_count; i++) {
         struct peering_peer *p = peering->peers[i];
@@ -146,21 +157,22 @@ void returns_renew(struct peering *peering)
 
     if (peering->cfg == NULL)
         return;
-    if (peering->returns.path != NULL) {
-        routes = xcalloc(2 * peering->peer_count + 1, sizeof(*routes));
-        l.items = routes;
-        add_routes(peering, &l, true);
-        add_routes(peering, &l, false);
-        if (l.count > 0)
-            addresses = collect_addresses(peering->cfg, &address_count);
-        return_path_set(peering->returns.path, l.items, l.count, addresses, address_count);
+    if (peering->options.return_path && peering->options.returns != NULL) {
+        l.items = routes = xcalloc(2 * peering->peer_count + 1, sizeof(*routes));
+        add_routes(peering, &l, RETURN_CERTAIN);
+        add_routes(peering, &l, RETURN_DOUBTFUL);
+        add_routes(peering, &l, RETURN_SPARE);
     }
-    tell_obstacles(peering);
-}
-
-static void on_applied(void *arg)
-{
-    tell_obstacles(arg);
+    if (l.count > 0)
+        addresses = collect_addresses(peering->cfg, &address_count);
+    for (size_t i = 0; i < l.count; i++) {
+        l.items[i].addresses = addresses;
+        l.items[i].address_count = address_count;
+    }
+    if (peering->options.returns != NULL)
+        return_path_set(peering->options.returns, RETURN_ROUTERS, l.items, l.count,
+                        l.lacks_session);
+    peering_on_returns(peering);
 }
 
 static void on_due(void *arg)
@@ -170,26 +182,16 @@ static void on_due(void *arg)
 
 void returns_on_event(struct peering *peering, enum bgp_event event)
 {
-    if (peering->returns.path != NULL && (event == BGP_PEER_UP || event == BGP_PEER_DOWN))
-        timer_in(&peering->returns.due, 0);
+    if (peering->options.return_path && (event == BGP_PEER_UP || event == BGP_PEER_DOWN))
+        timer_in(&peering->returns_due, 0);
 }
 
 void returns_init(struct peering *peering)
 {
-    CLEANUP(err_done) struct err err = {0};
-
-    timer_init(&peering->returns.due, peering->options.base, LOOP_PRIORITY_USUAL, on_due, peering);
-    peering->returns.missing = no_flag;
-    if (!peering->options.return_path ||
-        return_path_new(&peering->returns.path, on_applied, peering, &err) == 0)
-        return;
-    peering->returns.missing = err.code == -EPERM ? no_capability : no_netlink;
-    log_warn("--return-path has no effect", F_S("reason", peering->returns.missing),
-             F_S("error", err_text(&err)));
+    timer_init(&peering->returns_due, peering->options.base, LOOP_PRIORITY_USUAL, on_due, peering);
 }
 
 void returns_done(struct peering *peering)
 {
-    timer_stop(&peering->returns.due);
-    peering->returns.path = return_path_free(peering->returns.path);
+    timer_stop(&peering->returns_due);
 }

@@ -44,6 +44,10 @@ static int read_attr(const struct nlattr *attr, void *arg)
         if (mnl_attr_validate(attr, MNL_TYPE_U32) >= 0)
             a->ifindex = mnl_attr_get_u32(attr);
         break;
+    case RTA_TABLE:
+        if (mnl_attr_validate(attr, MNL_TYPE_U32) >= 0)
+            a->table = mnl_attr_get_u32(attr);
+        break;
     case RTA_PREFSRC:
         a->source = netlink_ip(attr);
         break;
@@ -83,6 +87,7 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
         .rtm_family = q->to.family == IP_V4 ? AF_INET : AF_INET6,
         .rtm_dst_len = ip_bits(q->to.family),
         .rtm_src_len = has_source ? ip_bits(q->from.family) : 0,
+        .rtm_flags = q->mark != 0 && q->to.family == IP_V4 ? RTM_F_LOOKUP_TABLE : 0,
     };
     struct route_reply a = {0};
 
@@ -92,6 +97,8 @@ bool routes_ask(struct routes *r, const struct route_question *q, struct route_r
         netlink_put_ip(&w, RTA_SRC, q->from);
     if (q->device != 0)
         netlink_put_u32(&w, RTA_OIF, q->device);
+    if (q->mark != 0)
+        netlink_put_u32(&w, RTA_MARK, q->mark);
     if (netlink_exchange(r->ask, &w, read_reply, &a) < 0 || a.ifindex == 0)
         return false;
     *ret = a;

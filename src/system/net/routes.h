@@ -27,12 +27,14 @@ struct route_question {
     struct ip to;
     struct ip from;  /* an address of this host; IP_NONE: the kernel chooses */
     uint32_t device; /* ifindex of a VRF or an interface; 0: any */
+    uint32_t mark;   /* of the packet */
 };
 
 struct route_reply {
     uint32_t ifindex;  /* outgoing interface */
     struct ip source;  /* IP_NONE: not reported */
     struct ip gateway; /* IP_NONE: none, or of another family than the destination */
+    uint32_t table;    /* reported only for a question with a mark */
     bool on_link;      /* the destination is on the link: no gateway */
     bool local;        /* the destination is an address of this host */
 };

@@ -92,28 +92,18 @@ static void add_mac(struct return_link *l, struct mnl_socket *nl, struct ip rout
     (void)netlink_exchange(nl, &w, read_neighbour, &(struct search){l, router});
 }
 
-struct return_link return_link_read(struct mnl_socket *nl, uint32_t ifindex, enum ip_family family,
-                                    const struct return_route *routes, size_t count)
+struct return_link return_link_read(struct mnl_socket *nl, const struct return_way *way,
+                                    enum ip_family family)
 {
     CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
     const struct ifaddrmsg head = {.ifa_family = protocol_family(family)};
-    struct return_link l = {.ifindex = ifindex};
+    struct return_link l = {.ifindex = way->ifindex};
 
+    if (way->ifindex == 0 || if_indextoname(way->ifindex, l.name) == NULL)
+        return (struct return_link){0};
     netlink_begin(&w, RTM_GETADDR, NLM_F_DUMP, &head, sizeof(head));
     (void)netlink_exchange(nl, &w, read_address, &l);
-    for (size_t i = 0; i < count && l.mac_count < RETURN_MACS_MAX; i++) {
-        if (routes[i].ifindex == ifindex && routes[i].family == family)
-            add_mac(&l, nl, routes[i].router);
-    }
+    for (size_t i = 0; !way->is_gateway && i < way->used_count; i++)
+        add_mac(&l, nl, way->routers[i]);
     return l;
-}
-
-bool return_link_eq(const struct return_link *a, const struct return_link *b)
-{
-    bool is_equal = a->ifindex == b->ifindex && a->subnet_count == b->subnet_count &&
-                    a->mac_count == b->mac_count && memcmp(a->macs, b->macs, sizeof(a->macs)) == 0;
-
-    for (size_t i = 0; is_equal && i < a->subnet_count; i++)
-        is_equal = has_subnet(b, a->subnets[i]);
-    return is_equal;
 }

@@ -2,34 +2,99 @@
 #include "netfilter/return_path.h"
 
 #include "base/log.h"
-#include "net/sysctl.h"
+#include "net/reverse_path.h"
+#include "net/routes.h"
+#include "netfilter/return_places.h"
+#include "netfilter/return_policy.h"
 #include "netfilter/rules_process.h"
 
-#include <net/if.h>
-#include <stdio.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define START_WAIT_NS (2 * NS_PER_SEC)
+#define CHECK_NS (2 * NS_PER_SEC)  /* there is no event for a change of nftables */
+#define EARLY_NS (15 * NS_PER_SEC) /* for the first sessions, and for unnumbered peers */
 
 struct return_path {
     struct rules_channel *channel;
-    struct wr next; /* the latest request, while an earlier one is under way */
+    struct return_routes_of sources[RETURN_SOURCES];
+    struct arena *arenas[RETURN_SOURCES]; /* of those; NULL: not set yet */
+    bool awaits_more[RETURN_SOURCES];
+    struct return_wish inherited; /* from the previous process, until the kernel is changed */
+    struct ip inherited_routers[RETURN_FAMILIES][RETURN_WAYS_MAX];
+    struct mono early_until;
+    struct return_wish wish;
+    struct arena *arena; /* of that */
+    bool is_due;         /* a request must follow the one that is under way */
+    bool is_clean;       /* the last request had no ways */
+    struct timer check;
     struct return_state state;
-    void (*changed)(void *arg); /* NULL during the start */
+    void (*changed)(void *arg);
     void *arg;
 };
+
+/* --- the rules of the previous process --- */
+
+static void inherit(struct return_path *p, struct routes *routes)
+{
+    for (size_t f = 0; f < RETURN_FAMILIES; f++) {
+        for (size_t i = 0; i < RETURN_WAYS_MAX; i++) {
+            struct route_reply route;
+
+            if (!return_route_find(routes, i, return_family(f), &route))
+                continue;
+            p->inherited_routers[f][i] = route.gateway;
+            p->inherited.ways[f][i] = (struct return_way){.ifindex = route.ifindex,
+                                                          .routers = &p->inherited_routers[f][i],
+                                                          .router_count = 1};
+        }
+    }
+}
+
+static bool is_certain(const struct return_path *p, uint32_t ifindex, enum ip_family family)
+{
+    for (const struct return_routes_of *s = p->sources; s < p->sources + RETURN_SOURCES; s++) {
+        for (size_t i = 0; i < s->count; i++) {
+            if (s->items[i].ifindex == ifindex && s->items[i].family == family &&
+                s->items[i].use == RETURN_CERTAIN)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* The previous process knew which routers work, and this one may not even have found them yet. */
+static bool is_early(const struct return_path *p)
+{
+    if (!(p->awaits_more[RETURN_ROUTERS] || p->awaits_more[RETURN_GATEWAYS]) ||
+        !mono_before(mono_now(), p->early_until))
+        return false;
+    for (size_t f = 0; f < RETURN_FAMILIES; f++) {
+        for (size_t i = 0; i < RETURN_WAYS_MAX; i++) {
+            const uint32_t ifindex = p->inherited.ways[f][i].ifindex;
+
+            if (ifindex != 0 && !is_certain(p, ifindex, return_family(f)))
+                return true;
+        }
+    }
+    return false;
+}
 
 /* --- requests --- */
 
 static void on_reply(void *arg, int result, struct rd rest);
 
-static void send_next(struct return_path *p)
+static void send_wish(struct return_path *p)
 {
-    if (p->next.len == 0 || rules_channel_is_busy(p->channel))
+    CLEANUP(wr_done) struct wr w = wr_growing();
+    const bool is_empty = return_wish_is_empty(&p->wish) && !p->wish.is_early;
+
+    p->is_due = rules_channel_is_busy(p->channel);
+    if (p->is_due || (is_empty && p->is_clean))
         return;
-    rules_channel_ask(p->channel, &p->next, on_reply, p);
-    wr_done(&p->next);
+    p->is_clean = is_empty;
+    return_request_write(&w, &p->wish);
+    rules_channel_ask(p->channel, &w, on_reply, p);
 }
 
 static void on_reply(void *arg, int result, struct rd rest)
@@ -38,86 +103,109 @@ static void on_reply(void *arg, int result, struct rd rest)
     const int before = p->state.error;
 
     p->state = result < 0 ? (struct return_state){.error = result} : return_reply_read(rest);
-    send_next(p);
-    if (p->changed == NULL)
-        return;
+    if (p->is_due)
+        send_wish(p);
+    if (!p->is_clean)
+        timer_in(&p->check, CHECK_NS);
     if (p->state.error < 0 && p->state.error != before)
         log_warn("replies may not leave the way their requests came",
                  F_S("error", strerror(-p->state.error)));
     p->changed(p->arg);
 }
 
-void return_path_set(struct return_path *p, const struct return_route *routes, size_t count,
-                     const struct prefix *addresses, size_t address_count)
+static void update(void *arg)
 {
-    wr_done(&p->next);
-    return_request_write(&p->next, &(struct return_wish){routes, count, addresses, address_count});
-    send_next(p);
+    struct return_path *p = arg;
+    CLEANUP(arena_freep) struct arena *old = p->arena;
+    const bool follows_inherited = old == NULL || p->wish.is_early;
+
+    if (old == NULL)
+        p->early_until = mono_add(mono_now(), EARLY_NS);
+    p->arena = arena_new();
+    p->wish =
+        return_places_assign(follows_inherited ? &p->inherited : &p->wish, p->sources, p->arena);
+    p->wish.is_early = follows_inherited && is_early(p);
+    send_wish(p);
+}
+
+void return_path_set(struct return_path *p, enum return_source source,
+                     const struct return_route *routes, size_t count, bool awaits_more)
+{
+    struct arena *a = arena_new();
+    struct return_route *copy = arena_memdup(a, routes, count * sizeof(*routes));
+
+    for (size_t i = 0; i < count; i++)
+        copy[i].addresses = i > 0 && routes[i].addresses == routes[i - 1].addresses
+                                ? copy[i - 1].addresses
+                                : arena_memdup(a, routes[i].addresses,
+                                               routes[i].address_count * sizeof(struct prefix));
+    arena_free(p->arenas[source]);
+    p->arenas[source] = a;
+    p->sources[source] = (struct return_routes_of){copy, count};
+    p->awaits_more[source] = awaits_more;
+    if (p->arenas[RETURN_ROUTERS] != NULL && p->arenas[RETURN_GATEWAYS] != NULL)
+        update(p);
+}
+
+const struct return_wish *return_path_wish(const struct return_path *p)
+{
+    return p != NULL ? &p->wish : NULL;
 }
 
 /* --- diagnostics --- */
 
-static char rp_filter(const char *interface)
+enum return_obstacle return_path_obstacle(const struct return_path *p, enum return_source source,
+                                          const struct return_route *route)
 {
-    char path[96];
-
-    (void)snprintf(path, sizeof(path), "/proc/sys/net/ipv4/conf/%s/rp_filter", interface);
-    return sysctl_digit(path);
-}
-
-/* The kernel takes the larger value of "all" and the interface: 1 is strict, 2 is loose. */
-static bool is_strict(uint32_t ifindex)
-{
-    char name[IF_NAMESIZE], all = rp_filter("all"), own;
-
-    if (if_indextoname(ifindex, name) == NULL)
-        return false;
-    own = rp_filter(name);
-    return (all > own ? all : own) == '1';
-}
-
-static bool lacks_mark(const struct return_path *p, uint32_t ifindex)
-{
-    for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++) {
-        if (p->state.ifindexes[i] == ifindex || p->state.ifindexes[i] == 0)
-            return false;
-    }
-    return true;
-}
-
-const char *return_path_obstacle(const struct return_path *p, uint32_t ifindex)
-{
-    if (lacks_mark(p, ifindex))
-        return "there are peers with steellb.io/return on 3 other interfaces, which is the limit";
+    if (p->arena != NULL && !return_places_have(&p->wish, source, route))
+        return RETURN_TOO_MANY;
     if (p->state.error < 0)
-        return "the kernel refuses a route, a rule or a mark, see the log";
+        return p->state.error == -EBUSY ? RETURN_BUSY : RETURN_REFUSED;
     if (p->state.is_mark_used)
+        return RETURN_MARK_USED;
+    return route->family == IP_V4 && reverse_path_is_strict(route->ifindex) ? RETURN_STRICT
+                                                                            : RETURN_WORKS;
+}
+
+const char *return_obstacle_text(enum return_obstacle o)
+{
+    switch (o) {
+    case RETURN_WORKS:
+        break;
+    case RETURN_TOO_MANY:
+        return "there are return paths on 3 other interfaces, which is the limit";
+    case RETURN_BUSY:
+        return "another SteelLB process on this node has return paths, and only one can";
+    case RETURN_REFUSED:
+        return "the kernel refuses a route, a rule or a mark, see the log";
+    case RETURN_MARK_USED:
         return "an ip rule of another program selects packets by the marks 0x1000 or 0x2000";
-    if (is_strict(ifindex))
+    case RETURN_STRICT:
         return "rp_filter of the interface is 1, so the kernel drops requests from networks to "
                "which the main table has another way: set it to 2";
+    }
     return NULL;
 }
 
 /* --- start and end --- */
 
-int return_path_new(struct return_path **ret, void (*changed)(void *arg), void *arg,
-                    struct err *err)
+int return_path_new(struct return_path **ret, struct event_base *base, void (*changed)(void *arg),
+                    void *arg, struct err *err)
 {
-    struct return_path *p = xcalloc(1, sizeof(*p));
-    int r;
+    struct return_path *p;
+    CLEANUP(routes_freep) struct routes *routes = NULL;
+    const int r = rules_process_has_net_admin()
+                      ? routes_new(&routes, base, NULL, NULL, err)
+                      : err_set(err, -EPERM, "the capability NET_ADMIN is missing");
 
+    if (r < 0)
+        return r;
+    *ret = p = xcalloc(1, sizeof(*p));
     p->channel = rules_process_channel(RULES_RETURN);
-    return_path_set(p, NULL, 0, NULL, 0);
-    (void)rules_channel_wait(p->channel, mono_add(mono_now(), START_WAIT_NS));
-    r = p->state.error;
-    if (r < 0) {
-        return_path_free(p);
-        return err_set(err, r, "%s", strerror(-r));
-    }
     p->changed = changed;
     p->arg = arg;
-    *ret = p;
+    timer_init(&p->check, base, LOOP_PRIORITY_WORK, update, p);
+    inherit(p, routes);
     return 0;
 }
 
@@ -126,7 +214,10 @@ struct return_path *return_path_free(struct return_path *p)
     if (p == NULL)
         return NULL;
     rules_channel_end(p->channel);
-    wr_done(&p->next);
+    timer_stop(&p->check);
+    for (size_t i = 0; i < RETURN_SOURCES; i++)
+        arena_free(p->arenas[i]);
+    arena_free(p->arena);
     free(p);
     return NULL;
 }

@@ -18,33 +18,72 @@
  * A client in a subnet of the interface may reach the node through the router, or directly. Its
  * connection has the mark only while the requests come from the MAC of a router.
  *
+ * That describes the routers of BGP. The gateway of a Layer 2 pool gets all replies except those to
+ * its own link: rule 1789 leads to the table main, and there is no rule 1790.
+ *
  * The mark is in the bits 0x3000; the others stay as they are. kube-proxy has 0x4000 and 0x8000,
  * Calico 0xffff0000, and Cilium 0xffff0fff. Two other uses of our bits are harmless. Cilium keeps
  * the number of a key in 0xf000 of packets to be encrypted, for which it has a rule with a higher
  * priority. The CNI plugin portmap has 0x2000, but looks at it only in the first packet of a
  * connection, which is never a reply.
+ *
+ * The rules outlive a speaker, and its successor gives each way the same mark again.
  */
 #pragma once
 
+#include <event2/event.h>
+
 #include "base/err.h"
-#include "netfilter/return_routes.h"
+#include "netfilter/return_wish.h"
+
+enum return_use {
+    RETURN_CERTAIN,  /* a gateway, or a router with a session */
+    RETURN_DOUBTFUL, /* no router on the interface has a session */
+    RETURN_SPARE,    /* it gets no replies from this node, but may get those of another */
+};
+
+/* Routers on one interface share a way, and must have the same addresses. So do equal gateways. */
+struct return_route {
+    uint32_t ifindex;
+    enum ip_family family; /* of the replies */
+    struct ip router;
+    enum return_use use;            /* list the spare ones last */
+    const struct prefix *addresses; /* those of the other family are skipped */
+    size_t address_count;
+};
+
+enum return_source { RETURN_ROUTERS, RETURN_GATEWAYS };
+enum { RETURN_SOURCES = RETURN_GATEWAYS + 1 };
+
+enum return_obstacle {
+    RETURN_WORKS,
+    RETURN_TOO_MANY, /* all marks are taken */
+    RETURN_BUSY,     /* another SteelLB process on this node has the rules */
+    RETURN_REFUSED,  /* by the kernel */
+    RETURN_MARK_USED,
+    RETURN_STRICT, /* rp_filter */
+};
 
 struct return_path;
 
-/* Removes the state left by a killed process. -EPERM without the capability NET_ADMIN. `changed`
- * is called from the loop when the rules process has applied a change. */
-NODISCARD int return_path_new(struct return_path **ret, void (*changed)(void *arg), void *arg,
-                              struct err *err);
-/* Removes all routes, rules and marks. Accepts and returns NULL. */
-struct return_path *return_path_free(struct return_path *p);
+/* The rules process must have the job. `changed` is called from the loop whenever it has checked
+ * the kernel. Returns 0 or -errno, which is -EPERM without the capability NET_ADMIN. */
+NODISCARD int return_path_new(struct return_path **ret, struct event_base *base,
+                              void (*changed)(void *arg), void *arg, struct err *err);
+struct return_path *return_path_free(struct return_path *p); /* accepts and returns NULL */
 
 /*
- * Replaces all routes, and the addresses whose replies take them; copies both. Restores entries
- * that other programs have removed, so call it after changes of routes and rules. Returns at once,
- * and logs errors later.
+ * Replaces the routes of the source with a copy. The kernel is changed once both sources have been
+ * set. It restores what other programs have removed, so call it after changes of routes and rules.
+ * `awaits_more`: sessions are missing, so the rules of the previous process may be better.
  */
-void return_path_set(struct return_path *p, const struct return_route *routes, size_t count,
-                     const struct prefix *addresses, size_t address_count);
+void return_path_set(struct return_path *p, enum return_source source,
+                     const struct return_route *routes, size_t count, bool awaits_more);
 
-/* Why requests that come by the interface may get no answer, a constant; or NULL. */
-const char *return_path_obstacle(const struct return_path *p, uint32_t ifindex);
+/* Why requests that come by a route's interface may get no answer. */
+enum return_obstacle return_path_obstacle(const struct return_path *p, enum return_source source,
+                                          const struct return_route *route);
+const char *return_obstacle_text(enum return_obstacle o); /* NULL for RETURN_WORKS */
+
+/* Valid until the next return_path_set. Accepts and then returns NULL. */
+const struct return_wish *return_path_wish(const struct return_path *p);

@@ -103,6 +103,38 @@ static void *run_thread(void *job)
     return crash_guard(serve, job);
 }
 
+/* --- what the threads share --- */
+
+struct board {
+    struct rules_board board;
+    pthread_mutex_t lock;
+    struct wr request; /* lasts as long as the process */
+};
+
+static void put_on_board(struct rules_board *board, struct rd request)
+{
+    struct board *b = container_of(board, struct board, board);
+
+    pthread_mutex_lock(&b->lock);
+    wr_done(&b->request);
+    b->request = wr_growing();
+    wr_bytes(&b->request, request.pos, request.left);
+    pthread_mutex_unlock(&b->lock);
+}
+
+static const struct return_wish *get_from_board(struct rules_board *board, struct arena *a)
+{
+    struct board *b = container_of(board, struct board, board);
+    struct return_wish *wish = arena_alloc(a, sizeof(*wish));
+    bool has_wish;
+
+    pthread_mutex_lock(&b->lock);
+    has_wish = b->request.len > 0 &&
+               return_request_read(wish, rd_from(b->request.start, b->request.len), a);
+    pthread_mutex_unlock(&b->lock);
+    return has_wish ? wish : NULL;
+}
+
 /* --- capture sockets --- */
 
 /* Enlarges the receive buffer of a socket that the parent has passed. False at the end of file. */
@@ -196,7 +228,8 @@ static int start_threads(struct job jobs[RULES_JOBS], struct err *err)
     return r != 0 ? err_set(err, -r, "cannot start a thread: %s", strerror(r)) : 0;
 }
 
-static void start(const struct rules_child *c, struct job jobs[RULES_JOBS])
+static void start(const struct rules_child *c, const struct rules_options *options,
+                  struct job jobs[RULES_JOBS])
 {
     CLEANUP(err_done) struct err err = {0};
     const struct syscall_filter_options filter = {.role = SYSCALL_ROLE_RULES};
@@ -208,7 +241,7 @@ static void start(const struct rules_child *c, struct job jobs[RULES_JOBS])
         jobs[i].requests = c->requests[i];
         jobs[i].replies = c->replies[i];
         if (c->requests[i] >= 0)
-            jobs[i].server = rules_server_new(c->options, (enum rules_job)i);
+            jobs[i].server = rules_server_new(options, (enum rules_job)i);
     }
     g.result = confine(c, &err);
     if (g.result == 0 && c->options->seccomp && syscall_filter_install(&filter, &err) < 0)
@@ -223,15 +256,19 @@ static void start(const struct rules_child *c, struct job jobs[RULES_JOBS])
 
 void rules_child_run(const struct rules_child *c)
 {
+    struct board board = {.board = {put_on_board, get_from_board},
+                          .lock = PTHREAD_MUTEX_INITIALIZER};
+    struct rules_options options = *c->options;
     struct job jobs[RULES_JOBS] = {0};
 
+    options.board = &board.board;
     ignore_signals();
     close_other_descriptors(c);
     (void)prctl(PR_SET_NAME, "steellb-rules", 0, 0, 0);
     /* All threads share one heap, and the memory of a large transaction is returned at once. */
     (void)mallopt(M_ARENA_MAX, 1);
     (void)mallopt(M_MMAP_THRESHOLD, MAPPED_FROM);
-    start(c, jobs);
+    start(c, &options, jobs);
     while (c->captures >= 0 && take_socket(c->captures))
         continue;
     for (size_t i = 0; i < RULES_JOBS; i++) {

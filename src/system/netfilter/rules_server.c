@@ -159,13 +159,16 @@ static int change_dnat(struct rules_server *s, struct rd request, struct arena *
 static int change_return_path(struct rules_server *s, struct rd request, struct wr *reply,
                               struct arena *a)
 {
+    const struct rules_options *o = s->options;
     struct return_state state;
     struct return_wish q;
     int r;
 
     if (!return_request_read(&q, request, a))
         return -EINVAL;
-    r = s->routes == NULL ? return_routes_new(&s->routes) : 0;
+    if (o->board != NULL)
+        o->board->put(o->board, request);
+    r = s->routes == NULL ? return_routes_new(&s->routes, o->owner, o->keeps_return_path) : 0;
     if (r < 0)
         return r;
     state = return_routes_set(s->routes, &q);

@@ -5,6 +5,13 @@
 #include "net/privileges.h"
 #include "netfilter/rules_wire.h"
 
+/* Shows the latest request of RULES_RETURN to the threads of the other jobs. */
+struct rules_board {
+    void (*put)(struct rules_board *b, struct rd request);
+    /* A copy in the arena, or NULL before the first request. */
+    const struct return_wish *(*get)(struct rules_board *b, struct arena *a);
+};
+
 /* What the rules process may do. This is fixed when it starts, so its parent cannot widen it. */
 struct rules_options {
     const char *owner;         /* names the tables: stable across restarts, unique on this host */
@@ -12,6 +19,8 @@ struct rules_options {
     uint32_t masquerade_mark;  /* address_table_create */
     bool forwards_connections; /* relay_round.h */
     bool return_path;          /* return_routes.h */
+    bool keeps_return_path;    /* its rules outlive the process */
+    struct rules_board *board; /* the rules process sets it; may be NULL */
     const struct dnat_socket *dnat; /* NULL: no `run --forward` */
     bool spreads, firewall_accepts; /* host_kernel.h */
     const struct caps_user *user;   /* NULL: the user stays the same */
@@ -24,7 +33,7 @@ struct rules_server;
 
 /* Borrows the options. Call it before privileges are dropped. */
 struct rules_server *rules_server_new(const struct rules_options *o, enum rules_job job);
-/* Removes the job's rules, except for the relay tables, which outlive the speaker. */
+/* Removes the job's rules, except for those that outlive the speaker. */
 void rules_server_free(struct rules_server *s);
 
 /* Appends the further bytes of the reply, and returns its result. -EINVAL: a malformed request. */

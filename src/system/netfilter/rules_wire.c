@@ -406,50 +406,67 @@ bool dnat_request_read(struct dnat_request *ret, struct rd r, struct arena *a)
 
 /* --- the return path --- */
 
+static void write_way(struct wr *w, const struct return_way *way)
+{
+    wr_u32(w, way->ifindex);
+    if (way->ifindex == 0)
+        return;
+    wr_u8(w, way->is_gateway);
+    write_ips(w, way->routers, way->router_count);
+    wr_u32(w, (uint32_t)way->used_count);
+    wr_u32(w, (uint32_t)way->address_count);
+    for (size_t i = 0; i < way->address_count; i++) {
+        wr_tagged_ip(w, way->addresses[i].addr);
+        wr_u8(w, way->addresses[i].len);
+    }
+}
+
+static struct return_way read_way(struct rd *r, enum ip_family family, struct arena *a)
+{
+    struct return_way way = {.ifindex = rd_u32(r)};
+    struct prefix *addresses;
+
+    if (way.ifindex == 0)
+        return way;
+    way.is_gateway = read_bool(r);
+    way.routers = read_ips(r, &way.router_count, a);
+    way.used_count = rd_u32(r);
+    require(r,
+            way.ifindex <= INT32_MAX && way.used_count > 0 && way.used_count <= way.router_count);
+    way.address_count = read_count(r, IP_MIN + 1);
+    way.addresses = addresses = arena_calloc(a, way.address_count, sizeof(*addresses));
+    for (size_t i = 0; i < way.address_count; i++) {
+        struct prefix *p = &addresses[i];
+
+        p->addr = read_ip(r);
+        p->len = rd_u8(r);
+        require(r, p->addr.family == family && p->len <= ip_bits(family) &&
+                       prefix_eq(*p, prefix_of(p->addr, p->len)));
+    }
+    return way;
+}
+
 void return_request_write(struct wr *w, const struct return_wish *q)
 {
-    wr_u32(w, (uint32_t)q->route_count);
-    for (size_t i = 0; i < q->route_count; i++) {
-        wr_u32(w, q->routes[i].ifindex);
-        wr_u8(w, (uint8_t)q->routes[i].family);
-        wr_tagged_ip(w, q->routes[i].router);
-    }
-    wr_u32(w, (uint32_t)q->address_count);
-    for (size_t i = 0; i < q->address_count; i++) {
-        wr_tagged_ip(w, q->addresses[i].addr);
-        wr_u8(w, q->addresses[i].len);
+    wr_u8(w, q->is_early);
+    for (size_t f = 0; f < RETURN_FAMILIES; f++) {
+        for (size_t i = 0; i < RETURN_WAYS_MAX; i++)
+            write_way(w, &q->ways[f][i]);
     }
 }
 
 bool return_request_read(struct return_wish *ret, struct rd r, struct arena *a)
 {
-    struct return_route *routes;
-    struct prefix *addresses;
-
-    ret->route_count = read_count(&r, 5 + IP_MIN);
-    ret->routes = routes = arena_calloc(a, ret->route_count, sizeof(*routes));
-    for (size_t i = 0; i < ret->route_count; i++) {
-        routes[i].ifindex = rd_u32(&r);
-        routes[i].family = read_family(&r);
-        routes[i].router = read_ip(&r);
-        require(&r, routes[i].ifindex > 0 && routes[i].ifindex <= INT32_MAX);
-    }
-    ret->address_count = read_count(&r, IP_MIN + 1);
-    ret->addresses = addresses = arena_calloc(a, ret->address_count, sizeof(*addresses));
-    for (size_t i = 0; i < ret->address_count; i++) {
-        struct prefix *p = &addresses[i];
-
-        p->addr = read_ip(&r);
-        p->len = rd_u8(&r);
-        require(&r, p->len <= ip_bits(p->addr.family) && prefix_eq(*p, prefix_of(p->addr, p->len)));
+    ret->is_early = read_bool(&r);
+    for (size_t f = 0; f < RETURN_FAMILIES; f++) {
+        for (size_t i = 0; i < RETURN_WAYS_MAX; i++)
+            ret->ways[f][i] = read_way(&r, return_family(f), a);
     }
     return rd_done(&r);
 }
 
 void return_reply_write(struct wr *w, const struct return_state *s)
 {
-    for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++)
-        wr_u32(w, s->ifindexes[i]);
     wr_u32(w, (uint32_t)s->error);
     wr_u8(w, s->is_mark_used);
 }
@@ -458,8 +475,6 @@ struct return_state return_reply_read(struct rd r)
 {
     struct return_state s = {0};
 
-    for (size_t i = 0; i < RETURN_INTERFACES_MAX; i++)
-        s.ifindexes[i] = rd_u32(&r);
     s.error = (int32_t)rd_u32(&r);
     s.is_mark_used = read_bool(&r);
     return s;

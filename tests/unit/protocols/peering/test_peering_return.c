@@ -19,9 +19,8 @@
 struct world {
     struct bench b;
     struct fixture f;
+    bool lacks_net_admin;
 };
-
-static const struct peering_options options = {.node = "A", .return_path = true};
 
 static int setup(void **state)
 {
@@ -57,6 +56,9 @@ static struct peer *add_peer(struct world *w, const char *name, const char *addr
 
 static void configure(struct world *w)
 {
+    const struct peering_options options = {
+        .node = "A", .return_path = true, .returns = w->lacks_net_admin ? NULL : (void *)w};
+
     bench_begin(&w->b, &options);
     peering_set_config(w->b.peering, fixture_snapshot(&w->f), 0, (struct ip){0}, (struct ip){0});
     bench_run(&w->b);
@@ -100,8 +102,11 @@ static void test_sessions_end(void **state)
     add_peer(w, "c", "198.18.1.2");
     configure(w);
     expect(w, "4 dev 2 198.18.0.2, 4 dev 2 198.18.0.3, 4 dev 3 198.18.1.2" POOL);
+    assert_false(fake_return_path.awaits_more);
     end_session(w, "a");
     expect(w, "4 dev 2 198.18.0.3, 4 dev 3 198.18.1.2" POOL);
+    assert_true(fake_return_path.awaits_more);
+    assert_int_equal(fake_return_path.spare_count, 1);
     end_session(w, "c");
     expect(w, "4 dev 2 198.18.0.3, 4 dev 3 198.18.1.2" POOL);
     fake_interface("eth1")->up = false;
@@ -121,7 +126,8 @@ static void test_obstacles(void **state)
     assert_null(bench_view(&w->b, "b").return_obstacle);
     bench_end(&w->b);
 
-    fake_return_path.is_forbidden = true;
+    fake_return_reset();
+    w->lacks_net_admin = true;
     configure(w);
     assert_string_equal(bench_view(&w->b, "a").return_obstacle,
                         "the capability NET_ADMIN is missing");

@@ -6,7 +6,8 @@
 
 struct fake_return_path {
     const char *obstacle; /* of all interfaces */
-    bool is_forbidden;    /* NET_ADMIN is missing */
+    size_t spare_count;   /* of the last call, like the next one */
+    bool awaits_more;
 };
 
 extern struct fake_return_path fake_return_path;

@@ -100,13 +100,14 @@ static void dnat_rules(void **state)
     assert_false(takes_dnat(IPPROTO_UDP, v4, (struct handover_target){.v6 = v4}));
 }
 
-static bool takes_return(uint32_t ifindex, uint8_t prefix_len)
+static bool takes_return(uint32_t ifindex, uint8_t prefix_len, size_t used_count, size_t family)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     CLEANUP(wr_done) struct wr w = wr_growing();
-    struct return_wish q = {&(struct return_route){ifindex, IP_V4, v4}, 1,
-                            &(struct prefix){v4, prefix_len}, 1};
+    struct return_wish q = {0};
+    const struct prefix addresses = {v4, prefix_len};
 
+    q.ways[family][1] = (struct return_way){ifindex, true, &v4, 1, used_count, &addresses, 1};
     return_request_write(&w, &q);
     return return_request_read(&q, rd_from(w.start, w.len), a);
 }
@@ -114,10 +115,13 @@ static bool takes_return(uint32_t ifindex, uint8_t prefix_len)
 static void return_routes(void **state)
 {
     (void)state;
-    assert_true(takes_return(2, 24));
-    assert_false(takes_return(0, 24));
-    assert_false(takes_return(2, 33));
-    assert_false(takes_return(2, 16)); /* it has host bits */
+    assert_true(takes_return(2, 24, 1, 0));
+    assert_false(takes_return(UINT32_MAX, 24, 1, 0));
+    assert_false(takes_return(2, 24, 0, 0));
+    assert_false(takes_return(2, 24, 2, 0));
+    assert_false(takes_return(2, 24, 1, 1));
+    assert_false(takes_return(2, 33, 1, 0));
+    assert_false(takes_return(2, 16, 1, 0)); /* it has host bits */
 }
 
 static void a_count_cannot_exceed_its_request(void **state)
