@@ -152,6 +152,7 @@ void announcer_open_relay(struct announcer *a, void (*changed)(void *arg))
         .protects = a->options.protects_connections,
         .membership = a->membership,
         .interfaces = l2_interfaces(a->l2),
+        .returns = a->returns,
         .each_address = each_address,
         .each_link = each_link,
         .is_rival = is_rival,

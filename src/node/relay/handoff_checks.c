@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "netfilter/node_proxy.h"
+#include "netfilter/return_path.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -113,21 +114,37 @@ static bool is_usable(const struct handoff_checks *c, const struct relay_peer *p
            (!c->is_leaving || (p->hears_leaving && p->member != RELAY_MEMBER_DEAD));
 }
 
+/* The replies take a return path if `via` is one of its routers (netfilter/return_marks.h). */
+static bool find_route(const struct handoff_checks *c, const struct handoff_flow *f,
+                       struct route_reply *ret)
+{
+    const struct return_wish *w = return_path_wish(c->options->returns);
+    const struct return_way *way =
+        return_way_at(w, return_place_via(w, f->service.ip, f->via), f->service.ip);
+
+    if (way == NULL)
+        return routes_ask(c->routes, &(struct route_question){.to = f->client.ip}, ret) &&
+               !ret->local;
+    *ret = (struct route_reply){.ifindex = way->ifindex, .gateway = f->via};
+    return true;
+}
+
 /*
  * The route to the client must use a link on which the two nodes forward to each other. That of a
  * client on this node, or in one of its Pods, does not. The gateways may differ, since each kernel
  * picks one of several by itself. In a shutdown, there is nothing to lose, so any gateway will do.
  */
-static enum handoff_result check_route(struct handoff_checks *c, struct ip client, const char *peer,
-                                       bool is_shutdown, struct ip *ret_via)
+static enum handoff_result check_route(struct handoff_checks *c, const struct handoff_flow *f,
+                                       const char *peer, bool is_shutdown, struct ip *ret_via)
 {
     CLEANUP(err_done) struct err err = {0};
+    const struct ip client = f->client.ip;
     enum handoff_result result = HANDOFF_NO_ROUTE;
     struct route_reply route;
 
     if (c->routes == NULL && routes_new(&c->routes, c->options->base, NULL, NULL, &err) < 0)
         return HANDOFF_KERNEL;
-    if (!routes_ask(c->routes, &(struct route_question){.to = client}, &route) || route.local)
+    if (!find_route(c, f, &route))
         return HANDOFF_NO_ROUTE;
     *ret_via = route.gateway.family == client.family ? route.gateway : client;
     for (size_t i = 0; i < c->links->count && result != HANDOFF_OK; i++) {
@@ -168,8 +185,7 @@ enum handoff_result handoff_checks_give(struct handoff_checks *c, struct handoff
         return HANDOFF_ANNOUNCED;
     if (o->drain_of(o->arg, node) != RELAY_IN_SERVICE)
         return HANDOFF_BOTH_DRAINED;
-    return can_take(c, node) ? check_route(c, f->client.ip, node, c->is_leaving, &f->via)
-                             : HANDOFF_NO_PEER;
+    return can_take(c, node) ? check_route(c, f, node, c->is_leaving, &f->via) : HANDOFF_NO_PEER;
 }
 
 /* For an unlisted Pod, our conntrack entry is the evidence. */
@@ -196,7 +212,7 @@ enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct h
         return HANDOFF_BOTH_DRAINED;
     if (!may_be_ours(c, f))
         return HANDOFF_NO_ENDPOINT;
-    return check_route(c, f->client.ip, from, has_left, &(struct ip){0});
+    return check_route(c, f, from, has_left, &(struct ip){0});
 }
 
 enum handoff_result handoff_checks_shadow(struct handoff_checks *c, struct handoff_flow *f,
@@ -210,7 +226,7 @@ enum handoff_result handoff_checks_shadow(struct handoff_checks *c, struct hando
     if (str_eq(node, c->options->node))
         return HANDOFF_LOCAL_POD;
     *ret_node = node;
-    return check_route(c, f->client.ip, node, true, &f->via);
+    return check_route(c, f, node, true, &f->via);
 }
 
 /* The entry node may only seem dead. So replies may use another link only if they did so before. */
@@ -222,8 +238,7 @@ enum handoff_result handoff_checks_keep(struct handoff_checks *c, const struct h
 
     if (!may_be_ours(c, f))
         return HANDOFF_NO_ENDPOINT;
-    result = check_route(c, f->client.ip, from, false, &via);
-    return result == HANDOFF_NO_ROUTE && ip_eq(via, f->via)
-               ? check_route(c, f->client.ip, from, true, &via)
-               : result;
+    result = check_route(c, f, from, false, &via);
+    return result == HANDOFF_NO_ROUTE && ip_eq(via, f->via) ? check_route(c, f, from, true, &via)
+                                                            : result;
 }

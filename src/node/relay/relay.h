@@ -14,6 +14,7 @@
 struct closed_flows;
 struct handoff_report;
 struct relay;
+struct return_path;
 struct shadows;
 
 typedef void (*relay_ip_fn)(void *fn_arg, struct ip ip);
@@ -27,6 +28,7 @@ struct relay_options {
     bool protects; /* relay/shadows.h */
     struct membership *membership;
     const struct interfaces *interfaces;
+    const struct return_path *returns;                             /* may be NULL */
     void (*each_address)(void *arg, relay_ip_fn fn, void *fn_arg); /* our IPs that no node has */
     /* Each link on which clients of these IPs arrive, with one of the IPs for each family. */
     void (*each_link)(void *arg, const struct ip_list *ips, relay_link_fn fn, void *fn_arg);

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "net/netlink_socket.h"
+#include "netfilter/return_marks.h"
 
 #include <linux/netfilter/nf_conntrack_tcp.h>
 
@@ -17,11 +18,13 @@ static bool find(struct mnl_socket *nl, const struct handoff_flow *f, struct tcp
            !ret_taken->is_offloaded;
 }
 
-static struct tcp_entry own_entry(struct tcp_entry taken, const struct handoff_flow *f, uint8_t tag)
+static struct tcp_entry own_entry(struct tcp_entry taken, const struct handoff_flow *f,
+                                  const struct handoff_request *q)
 {
     taken.from = f->source;
     taken.to = f->pod;
-    taken.tag = tag;
+    taken.tag = q->tag;
+    taken.mark = return_marks_remove(q->returns, f, taken.mark);
     return taken;
 }
 
@@ -34,14 +37,14 @@ static void tighten(struct mnl_socket *nl, const struct tcp_entry *own)
 }
 
 static enum handoff_result give_back(const struct tcp_windows *w, const struct handoff_flow *f,
-                                     uint8_t tag)
+                                     const struct handoff_request *q)
 {
     CLEANUP(netlink_writer_done) struct netlink_writer changes = {0};
     struct tcp_entry taken, bypass, own, found;
 
     if (!find(w->nl, f, &taken, &bypass))
         return f->result;
-    own = own_entry(taken, f, tag);
+    own = own_entry(taken, f, q);
     tcp_windows_begin(w, &own);
     tcp_entry_write_delete(&changes, &taken);
     tcp_entry_write_delete_bypass(&changes, &bypass);
@@ -71,7 +74,7 @@ void give_back_all(struct tcp_windows *w, const struct handoff_request *q)
 
         if (!find(w->nl, &q->flows[i], &taken, &bypass))
             continue;
-        entries[count] = own_entry(taken, &q->flows[i], q->tag);
+        entries[count] = own_entry(taken, &q->flows[i], q);
         flows[count++] = i;
     }
     if (count == 0)
@@ -80,7 +83,7 @@ void give_back_all(struct tcp_windows *w, const struct handoff_request *q)
     for (size_t i = 0; i < count; i++) {
         struct handoff_flow *f = &q->flows[flows[i]];
 
-        f->result = is_frozen ? give_back(w, f, q->tag) : HANDOFF_KERNEL;
+        f->result = is_frozen ? give_back(w, f, q) : HANDOFF_KERNEL;
     }
     handoff_forget_served(w->nl, w->owner, q, handoff_is_returned);
 }

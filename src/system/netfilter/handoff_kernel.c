@@ -6,6 +6,7 @@
 #include "netfilter/conntrack.h"
 #include "netfilter/freeze_table.h"
 #include "netfilter/relay_round.h"
+#include "netfilter/return_marks.h"
 #include "netfilter/tcp_entry.h"
 
 #include <errno.h>
@@ -91,7 +92,8 @@ static void take(struct mnl_socket *nl, const char *owner, const struct handoff_
             f->result = take_adopted(nl, f, is_frozen);
         else if (!tcp_entry_find_own(nl, f, &entries[i])) /* the freeze can take seconds */
             f->result = HANDOFF_UNTRACKED;
-        else if (!is_frozen || !tcp_entry_replace(nl, &entries[i], f->client, f->service))
+        else if (!is_frozen || !tcp_entry_replace(nl, &entries[i], f->client, f->service,
+                                                  return_marks_add(q->returns, f, entries[i].mark)))
             f->result = HANDOFF_KERNEL;
     }
 }
@@ -107,8 +109,10 @@ static void undo(struct mnl_socket *nl, const char *owner, const struct handoff_
     for (size_t i = 0; i < q->count; i++) {
         struct handoff_flow *f = &q->flows[i];
 
-        if (f->result == HANDOFF_OK && !(tcp_entry_find_taken(nl, f, &entries[i]) &&
-                                         tcp_entry_replace(nl, &entries[i], f->source, f->pod)))
+        if (f->result == HANDOFF_OK &&
+            !(tcp_entry_find_taken(nl, f, &entries[i]) &&
+              tcp_entry_replace(nl, &entries[i], f->source, f->pod,
+                                return_marks_remove(q->returns, f, entries[i].mark))))
             f->result = HANDOFF_KERNEL;
     }
 }
@@ -141,7 +145,8 @@ static void list_entry(void *arg, const struct nlmsghdr *message)
     f = (struct handoff_flow){e.from, e.to, e.new_to, e.new_from, .via = e.from.ip};
     if (ip_eq(e.from.ip, e.new_from.ip))
         f.result = HANDOFF_LOCAL_POD;
-    else if (e.mark != 0 || e.has_zone || e.is_offloaded)
+    else if (!return_marks_describe(l->request->returns, &e, &f.via) || e.has_zone ||
+             e.is_offloaded)
         f.result = HANDOFF_MARKED;
     else if (!e.is_liberal && tcp_entry_change(l->nl, tcp_entry_write_liberal, &e) < 0)
         f.result = HANDOFF_KERNEL;
@@ -203,10 +208,12 @@ static void nudge(const struct handoff_request *q, enum ip_family family)
 
     for (const struct handoff_flow *f = q->flows; fd >= 0 && f < q->flows + q->count; f++) {
         if (f->client.ip.family == family)
-            relay_nudge_send(fd, &(struct relay_flow){.client = f->client.ip,
-                                                      .service = f->service.ip,
-                                                      .client_port = f->client.port,
-                                                      .service_port = f->service.port});
+            relay_nudge_send(fd,
+                             &(struct relay_flow){.client = f->client.ip,
+                                                  .service = f->service.ip,
+                                                  .client_port = f->client.port,
+                                                  .service_port = f->service.port},
+                             q->returns);
     }
 }
 

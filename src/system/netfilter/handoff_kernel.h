@@ -9,6 +9,7 @@
 #include "netfilter/handoff_wire.h"
 
 struct mnl_socket;
+struct return_wish;
 
 enum {
     HANDOFF_LIST_MAX = 100000, /* in one list; as many again that cannot be offered */
@@ -24,6 +25,7 @@ struct handoff_request {
     uint8_t tag;                             /* of this speaker's shadows (tcp_entry_wire.h) */
     char links[HANDOFF_LINKS_MAX][IFNAMSIZ]; /* the interfaces with relay tables */
     size_t link_count;
+    const struct return_wish *returns; /* the rules process sets it; may be NULL */
 };
 
 /* Removes the flows whose result passes the test from the sets of served connections. The relay

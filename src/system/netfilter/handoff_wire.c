@@ -10,8 +10,7 @@ const char *handoff_result_text(enum handoff_result r)
         [HANDOFF_KNOWN] = "their Pod's node has adopted them, and has not given them back yet",
         [HANDOFF_LOCAL_POD] = "their Pods run on this node",
         [HANDOFF_ANNOUNCED] = "this node still announces their IP",
-        [HANDOFF_MARKED] =
-            "they have a conntrack mark or zone, as with steellb.io/return, or are in a flowtable",
+        [HANDOFF_MARKED] = "they have a conntrack mark or zone, or are in a flowtable",
         [HANDOFF_OTHER_PROXY] = "connections cannot be handed off with IPVS or Cilium",
         [HANDOFF_NO_KEY] = "gossip has no secret key",
         [HANDOFF_NO_ENDPOINT] = "their Pods are in no EndpointSlice",

@@ -94,7 +94,7 @@ static inline bool flow_end_eq(struct flow_end a, struct flow_end b)
 struct handoff_flow {
     struct flow_end client, service, pod;
     struct flow_end source; /* the entry node has masqueraded the client as this */
-    struct ip via;          /* its next hop towards the client; earlier releases compare it */
+    struct ip via;          /* its next hop towards the client; see return_marks.h */
     uint32_t attempt;
     enum handoff_result result;
 };

@@ -99,13 +99,14 @@ static void remember(struct held_memory *m, const struct tcp_entry *e)
 
 /* A client that only receives would never reach the Pod's successor, or get its reset. This waits
  * for the next sweep, because the IP and the proxies must follow the Pod first. */
-static void nudge(const struct held_memory *m, enum ip_family family)
+static void nudge(const struct held_memory *m, const struct return_wish *returns,
+                  enum ip_family family)
 {
     CLEANUP(fd_closep) int fd = m->count > 0 ? relay_nudge_open(family) : -1;
 
     for (size_t i = 0; fd >= 0 && i < m->count; i++) {
         if (m->flows[i].client.family == family)
-            relay_nudge_send(fd, &m->flows[i]);
+            relay_nudge_send(fd, &m->flows[i], returns);
     }
 }
 
@@ -209,8 +210,8 @@ int held_sweep(struct held_memory *m, struct held_request *q, struct wr *reply)
 
     if (r < 0)
         return r;
-    nudge(m, IP_V4);
-    nudge(m, IP_V6);
+    nudge(m, q->returns, IP_V4);
+    nudge(m, q->returns, IP_V6);
     free(m->flows);
     *m = (struct held_memory){0};
     qsort(q->orphans, q->orphan_count, sizeof(*q->orphans), held_path_cmp);

@@ -7,6 +7,7 @@
 
 #include "netfilter/held_path.h"
 #include "netfilter/relay_table_wire.h"
+#include "netfilter/return_wish.h"
 
 enum { HELD_LINKS_MAX = 32, HELD_PATHS_MAX = 20000 };
 
@@ -19,6 +20,7 @@ struct held_request {
     size_t orphan_count;
     uint32_t links[HELD_LINKS_MAX]; /* the ifindexes on which outside clients arrive */
     size_t link_count;
+    const struct return_wish *returns; /* the rules process sets it; may be NULL */
 };
 
 /* The connections that the previous sweep has deleted. Start with zeros, and free `flows`. */

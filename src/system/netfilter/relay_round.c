@@ -359,6 +359,7 @@ struct nudging {
     int fd;
     enum ip_family family;
     struct marks peers;
+    const struct return_wish *returns;
 };
 
 /* The socket does not block, because packets can wait seconds for a neighbor that is gone. */
@@ -385,9 +386,22 @@ static void send_segment(int fd, void (*write)(struct wr *w, const struct relay_
     (void)sendto(fd, bytes, w.len, 0, (const struct sockaddr *)&to, to_len);
 }
 
-void relay_nudge_send(int fd, const struct relay_flow *flow)
+static bool set_mark(int fd, uint32_t mark)
+{
+    return setsockopt(fd, SOL_SOCKET, SO_MARK, &mark, sizeof(mark)) == 0;
+}
+
+void relay_nudge_send(int fd, const struct relay_flow *flow, const struct return_wish *returns)
 {
     send_segment(fd, relay_nudge_write, flow, flow->client);
+    for (size_t i = 0; i < RETURN_WAYS_MAX; i++) {
+        const struct return_way *way = return_way_at(returns, i, flow->service);
+
+        if (way == NULL || !set_mark(fd, return_packet_mark(i, way->is_gateway)))
+            continue;
+        send_segment(fd, relay_nudge_write, flow, flow->client);
+        (void)set_mark(fd, 0); /* it has just worked */
+    }
 }
 
 void relay_challenge_send(int fd, const struct relay_flow *flow)
@@ -401,13 +415,14 @@ static void nudge_flow(void *arg, struct rd key)
     struct relay_flow flow;
 
     if (relay_flow_read(&flow, key, n->family) && marks_have(&n->peers, flow.mark))
-        relay_nudge_send(n->fd, &flow);
+        relay_nudge_send(n->fd, &flow, n->returns);
 }
 
 static void nudge_clients(struct mnl_socket *nl, const struct relay_round *round)
 {
     const struct relay_table *t = &round->table;
-    struct nudging n = {.family = t->family, .peers = marks_with(round, RELAY_NUDGE)};
+    struct nudging n = {
+        .family = t->family, .peers = marks_with(round, RELAY_NUDGE), .returns = round->returns};
     CLEANUP(fd_closep) int fd = -1;
 
     if (n.peers.count == 0)

@@ -5,6 +5,7 @@
 #include "base/ip_list.h"
 #include "base/mono.h"
 #include "netfilter/relay_table.h"
+#include "netfilter/return_wish.h"
 
 /* What one round leaves for the next. Start with zeros. */
 struct relay_memory {
@@ -31,6 +32,7 @@ struct relay_round {
     struct ip test_to; /* one of the table's IPs, so that tests meet the same firewall rules */
     struct ip_list withdrawn; /* borrowed and sorted; their learned flows are deleted */
     bool writes;
+    const struct return_wish *returns; /* the rules process sets it; may be NULL */
 
     struct relay_memory memory;
     uint8_t work[RELAY_PEERS_MAX]; /* enum relay_work for each peer; the round adds RELAY_USED */
@@ -49,7 +51,8 @@ int relay_round_open_socket(void);
 
 /* A socket for the two functions below. Returns -1 on failure. */
 int relay_nudge_open(enum ip_family family);
-void relay_nudge_send(int fd, const struct relay_flow *flow);
+/* The way of the connection is unknown, so this tries the main table and each way for its IP. */
+void relay_nudge_send(int fd, const struct relay_flow *flow, const struct return_wish *returns);
 void relay_challenge_send(int fd, const struct relay_flow *flow);
 
 /* Looks for kube-proxy, writes the table, reads the results of earlier tests, and does the `work`.

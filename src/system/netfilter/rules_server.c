@@ -69,6 +69,13 @@ static int open_netlink(struct rules_server *s)
     return s->nl == NULL ? -errno : 0;
 }
 
+static const struct return_wish *read_returns(const struct rules_server *s, struct arena *a)
+{
+    struct rules_board *b = s->options->board;
+
+    return b != NULL ? b->get(b, a) : NULL;
+}
+
 static int create_address_table(struct rules_server *s)
 {
     int r = open_netlink(s);
@@ -111,6 +118,7 @@ static int run_round(struct rules_server *s, struct rd request, struct wr *reply
     if (!relay_request_read(round, request, a))
         return -EINVAL;
     memcpy(t->name, relay_table_name(s->options->owner, t->interface).s, sizeof(t->name));
+    round->returns = read_returns(s, a);
     round->opened = wr_growing();
     t->adopts_connections = round->writes && conntrack_adopts_connections();
     r = open_netlink(s);
@@ -202,7 +210,10 @@ static int sweep_held(struct rules_server *s, struct rd request, struct wr *repl
 {
     struct held_request q;
 
-    return held_request_read(&q, request, a) ? held_sweep(&s->held, &q, reply) : -EINVAL;
+    if (!held_request_read(&q, request, a))
+        return -EINVAL;
+    q.returns = read_returns(s, a);
+    return held_sweep(&s->held, &q, reply);
 }
 
 /* Without kube-proxy, an empty conntrack table would prove nothing. */
@@ -227,6 +238,7 @@ static int hand_off(struct rules_server *s, struct rd request, struct wr *reply,
 
     if (r < 0)
         return r;
+    q.returns = read_returns(s, a);
     return q.step >= SHADOW_HOLD ? shadow_kernel_do(s->nl, s->options->owner, &q, reply)
                                  : handoff_kernel_do(s->nl, s->options->owner, &q, reply);
 }

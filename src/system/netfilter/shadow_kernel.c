@@ -6,6 +6,7 @@
 #include "netfilter/freeze_table.h"
 #include "netfilter/give_back.h"
 #include "netfilter/relay_table.h"
+#include "netfilter/return_marks.h"
 #include "netfilter/tcp_entry.h"
 
 #include <errno.h>
@@ -52,7 +53,8 @@ static int adjust_windows(struct tcp_windows *w, const struct handoff_flow *f,
     return 0;
 }
 
-static enum handoff_result look_up(struct tcp_windows *w, struct handoff_flow *f)
+static enum handoff_result look_up(struct tcp_windows *w, struct handoff_flow *f,
+                                   const struct return_wish *returns)
 {
     struct tcp_entry e;
     const int r = tcp_entry_find(w->nl, f->client, f->service, &e);
@@ -67,7 +69,9 @@ static enum handoff_result look_up(struct tcp_windows *w, struct handoff_flow *f
     f->source = e.new_from;
     if (ip_eq(e.from.ip, e.new_from.ip))
         return HANDOFF_LOCAL_POD;
-    return e.mark != 0 || e.has_zone || e.is_offloaded ? HANDOFF_MARKED : HANDOFF_OK;
+    return !return_marks_describe(returns, &e, &f->via) || e.has_zone || e.is_offloaded
+               ? HANDOFF_MARKED
+               : HANDOFF_OK;
 }
 
 /* --- the Pod's node --- */
@@ -144,8 +148,8 @@ static int freeze(struct mnl_socket *nl, const char *owner, const struct handoff
 
 /* The entry node may only seem dead. The bypass then delivers what it still sends. All changes are
  * one system call, which halves the time. */
-static enum handoff_result adopt(struct mnl_socket *nl, struct handoff_flow *f, uint8_t tag,
-                                 uint32_t established_s)
+static enum handoff_result adopt(struct mnl_socket *nl, struct handoff_flow *f,
+                                 const struct handoff_request *q, uint32_t established_s)
 {
     CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
     struct tcp_entry own, other, taken, bypass;
@@ -153,11 +157,12 @@ static enum handoff_result adopt(struct mnl_socket *nl, struct handoff_flow *f, 
     int r;
 
     /* An open entry belongs to a newer connection of the client. */
-    if ((has_other && other.is_open) || verify(nl, f, tag, &own) != HANDOFF_OK)
+    if ((has_other && other.is_open) || verify(nl, f, q->tag, &own) != HANDOFF_OK)
         return HANDOFF_UNTRACKED;
     taken = bypass = own;
     taken.from = bypass.new_to = f->client;
     taken.to = f->service;
+    taken.mark = return_marks_add(q->returns, f, own.mark);
     bypass.expires_s = established_s;
     if (has_other)
         tcp_entry_write_delete(&w, &other);
@@ -221,9 +226,9 @@ int shadow_kernel_do(struct mnl_socket *nl, const char *owner, const struct hand
     if (q->step == SHADOW_TAG)
         give_back_all(&w, q);
     for (struct handoff_flow *f = q->flows; r == 0 && f < q->flows + q->count; f++) {
-        f->result = q->step == SHADOW_LOOK_UP ? look_up(&w, f)
+        f->result = q->step == SHADOW_LOOK_UP ? look_up(&w, f, q->returns)
                     : q->step == SHADOW_TAG   ? put_tag(nl, f, q->tag)
-                    : q->step == SHADOW_ADOPT ? adopt(nl, f, q->tag, w.established_s)
+                    : q->step == SHADOW_ADOPT ? adopt(nl, f, q, w.established_s)
                     : q->step == SHADOW_RENEW ? renew(nl, f, w.established_s)
                                               : check(&w, f, q->tag);
         handoff_flow_write(reply, f);

@@ -35,12 +35,13 @@ bool tcp_entry_leads(const struct tcp_entry *e, struct flow_end from, struct flo
 
 /* Both entries have the same reply tuple, so they cannot exist together. */
 bool tcp_entry_replace(struct mnl_socket *nl, const struct tcp_entry *old, struct flow_end from,
-                       struct flow_end to)
+                       struct flow_end to, uint32_t mark)
 {
     struct tcp_entry e = *old;
 
     e.from = from;
     e.to = to;
+    e.mark = mark;
     if (old->is_offloaded) /* its state is unknown */
         return false;
     if (tcp_entry_change(nl, tcp_entry_write_delete, old) < 0)

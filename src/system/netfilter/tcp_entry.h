@@ -14,9 +14,9 @@ int tcp_entry_change(struct mnl_socket *nl,
 int tcp_entry_find(struct mnl_socket *nl, struct flow_end from, struct flow_end to,
                    struct tcp_entry *ret);
 bool tcp_entry_leads(const struct tcp_entry *e, struct flow_end from, struct flow_end pod);
-/* Gives the entry other ends before NAT. If that fails, it restores the entry. */
+/* Gives the entry other ends before NAT, and another mark. If that fails, it restores the entry. */
 bool tcp_entry_replace(struct mnl_socket *nl, const struct tcp_entry *old, struct flow_end from,
-                       struct flow_end to);
+                       struct flow_end to, uint32_t mark);
 
 /* On the Pod's node, a connection has its own entry, for the packets from the entry node. A
  * hand-off or an adoption replaces that with a taken one, and an adoption adds a bypass. The first

@@ -126,6 +126,6 @@ void tcp_windows_finish(struct tcp_windows *w)
             e.stage == TCP_SETTLED)
             continue;
         tcp_windows_begin(w, &e);
-        (void)tcp_entry_replace(w->nl, &e, e.from, e.to);
+        (void)tcp_entry_replace(w->nl, &e, e.from, e.to, e.mark);
     }
 }

@@ -68,7 +68,8 @@ int __wrap_poll(struct pollfd *fds, nfds_t count, int ms);
 char __wrap_sysctl_digit(const char *path);
 uint32_t __wrap_sysctl_number(const char *path, uint32_t fallback);
 int __wrap_relay_nudge_open(enum ip_family family);
-void __wrap_relay_nudge_send(int fd, const struct relay_flow *flow);
+void __wrap_relay_nudge_send(int fd, const struct relay_flow *flow,
+                             const struct return_wish *returns);
 void __wrap_relay_challenge_send(int fd, const struct relay_flow *flow);
 
 static void put_tuple(struct netlink_writer *m, uint16_t type, struct flow_end from,
@@ -211,8 +212,10 @@ static struct connection *connection_of(int fd, const struct relay_flow *flow)
     return c;
 }
 
-void __wrap_relay_nudge_send(int fd, const struct relay_flow *flow)
+void __wrap_relay_nudge_send(int fd, const struct relay_flow *flow,
+                             const struct return_wish *returns)
 {
+    (void)returns;
     connection_of(fd, flow)->nudges++;
 }
 
@@ -257,7 +260,8 @@ static struct held_path path_to(struct ip pod)
 static int try_sweep(struct held_path *orphans, size_t count)
 {
     CLEANUP(wr_done) struct wr reply = wr_growing();
-    struct held_request q = {(struct ip[]){SERVICE_V6, SERVICE}, 2, orphans, count, {9, LAN}, 2};
+    struct held_request q = {
+        (struct ip[]){SERVICE_V6, SERVICE}, 2, orphans, count, {9, LAN}, 2, NULL};
     const int result = held_sweep(&w.memory, &q, &reply);
 
     held_paths_done(&w.listed);
