@@ -122,6 +122,14 @@ def cluster(server, steellb, tmp_path):
     return Cluster(server, lambda *words: steellb(*words, "--kubeconfig", tmp_path / "kubeconfig", env={"PATH": str(tmp_path)}))
 
 
+def test_a_gateway_that_a_node_cannot_use(cluster):
+    name = l2_advertisement()["metadata"]["name"]
+    cluster.report(cluster.prober, "accepted", gatewayFaults=["other: CAUSE; remedy", f"{name}: no remedy"])
+    cluster.expect("healthy")
+    cluster.report(cluster.prober, "accepted", gatewayFaults=[f"{name}: CAUSE; remedy"])
+    cluster.expect("untested", "clients may be affected", f"L2Advertisement {name}: CAUSE")
+
+
 @pytest.mark.parametrize(("cause", "state", "words"), [
     ("accepted", "healthy", "and answers"), (None, "untested", "it was not tested"), ("resolved", "untested", "ports were not tested"),
     ("never-answered", "untested", "test it from a client"), ("degraded", "degraded", "reports: RESULT"),

@@ -6,6 +6,7 @@ import subprocess
 from lab import lan
 from lab.forwarding import Site, broken
 from lab.netns import until
+from lab.second_link import DESK, FAR, SecondLink, unheard
 
 SO_TIMESTAMP = 29
 NODES = "oak", "elm"
@@ -34,6 +35,20 @@ def test_connections_survive_on_a_vlan_of_a_bond(net):
             assert broken(connections, 10000) == 0
             net.run("lan", "ip", "link", "set", name + "-a", "down")
             assert broken(connections, 10000) == 0
+
+
+def test_a_gateway_on_a_vlan(net):
+    with SecondLink(net, NODES, ["elm"], build_lan=build_tagged_lan) as site:
+        site.use_gateways()
+        site.start()
+        site.until_active()
+        site.until_rules()
+        talking, listening = (site.open_from(FAR, "oak", 1) + site.open_from(DESK, "oak", 1) for _ in range(2))
+        site.drain("oak")
+        site.until_status("oak", lambda s: s.get("connections") == 0)
+        site.steer("elm")
+        site.ip("lan", "link set oak-a nomaster", "link set oak-b nomaster")
+        assert (unheard(listening), broken(talking, 10000)) == (0, 0)
 
 
 def test_connections_survive_with_the_fq_qdisc(net):

@@ -14,9 +14,9 @@ UDP_PORTS = (53, 443)
 
 
 class Spread(Site):
-    def __init__(self, net, names, pod_nodes):
+    def __init__(self, net, names, pod_nodes, **options):
         self.pod_nodes = pod_nodes
-        super().__init__(net, names)
+        super().__init__(net, names, **options)
         pathlib.Path(net.folder, "secretkey").write_text("MDEyMzQ1Njc4OWFiY2RlZg", encoding="ascii")
         self.put_endpoints()
         self.receivers = {}

@@ -24,6 +24,7 @@ NOT_IN_STEPS = {
     "steellb.io/responded": "speakers write it, and it never moves an IP",
     "steellb.io/balance": "it changes which Pods get connections, not who announces",
     "steellb.io/return": "it changes the way of replies, not who announces",
+    "steellb.io/gateway": "it changes the way of replies, not who announces",
     "steellb.io/peer-from": "it changes the addresses of a BGP session, not who announces",
     "steellb.io/source-from": "it changes the addresses of a BGP session, not who announces",
     "steellb.io/asn": "it changes the AS of a BGP session, not who announces",

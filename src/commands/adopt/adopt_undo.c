@@ -238,6 +238,7 @@ static const struct {
     {OBJ_IP_ADDRESS_POOL, ANNOTATION_KEEP, "any Service may get the address of a deleted one"},
     {OBJ_IP_ADDRESS_POOL, ANNOTATION_IN_USE, "addresses that other hosts use are announced"},
     {OBJ_L2_ADVERTISEMENT, ANNOTATION_PLACEMENT, "a hash selects the node of each address"},
+    {OBJ_L2_ADVERTISEMENT, ANNOTATION_GATEWAY, "replies follow the default route"},
     {OBJ_BGP_ADVERTISEMENT, ANNOTATION_WEIGHT, "routers share the traffic evenly"},
     {OBJ_BGP_PEER, ANNOTATION_FAILOVER, "routers use a dead node until the hold time ends"},
     {OBJ_NODE, ANNOTATION_WEIGHT, "routers share the traffic evenly"},

@@ -15,6 +15,7 @@
 #include "model/lint.h"
 #include "model/selector.h"
 #include "plan/plan_external.h"
+#include "plan/plan_gateways.h"
 #include "plan/plan_nodes.h"
 #include "plan/plan_setup.h"
 
@@ -808,8 +809,11 @@ static void explain_setup(struct plan_steps *h, const struct view *v)
     struct evidence *e = &h->evidence;
     const struct problem *broadcast = setup_broadcast(v, h->arena);
     const struct problem *unsteered = setup_unsteered(v, h->arena);
+    const struct problem *gateway = plan_gateway_problem(v, h->arena);
     const struct detour detour = setup_detour(v);
 
+    if (gateway != NULL)
+        e->doubt = plan_step_problem(h, "network", MARK_ATTENTION, gateway);
     if (detour.to >= 0 && v->plan->world.nodes[detour.to].liveness != NODE_ALIVE)
         e->doubt = PROBLEM(h->arena, STEERED_TO_DEAD_NODE, v->nodes[detour.to]);
     e->outside = setup_outside(v, h->arena);

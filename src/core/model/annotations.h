@@ -45,6 +45,8 @@
 #define ANNOTATION_DRAIN "steellb.io/drain" /* enum node_drain */
 /* "steady" keeps an address on the node in ANNOTATION_HOME. */
 #define ANNOTATION_PLACEMENT "steellb.io/placement"
+/* On an L2Advertisement: the router of each family that gets the replies on its link. */
+#define ANNOTATION_GATEWAY "steellb.io/gateway"
 /* "same-way" sends replies through the interface on which the requests arrived. */
 #define ANNOTATION_RETURN "steellb.io/return"
 /* On a BGPPeer: see announce/med_failover.h. */
@@ -71,6 +73,7 @@
     {OBJ_SERVICE, ANNOTATION_HOME}, \
     {OBJ_SERVICE, ANNOTATION_ADDRESSES}, \
     {OBJ_L2_ADVERTISEMENT, ANNOTATION_PLACEMENT}, \
+    {OBJ_L2_ADVERTISEMENT, ANNOTATION_GATEWAY}, \
     {OBJ_SERVICE, ANNOTATION_YIELD}, \
     {OBJ_SERVICE, ANNOTATION_SHARE}, \
     {OBJ_SERVICE, ANNOTATION_BALANCE}, \

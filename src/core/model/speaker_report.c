@@ -188,6 +188,8 @@ char *speaker_report_encode(const struct speaker_report *r)
         add_unreachable(&t, r);
     if (r->proxies.count > 0)
         add_strings(&t, "proxyArp", &r->proxies);
+    if (r->gateway_faults.count > 0)
+        add_strings(&t, "gatewayFaults", &r->gateway_faults);
     if (r->lacks.count > 0)
         add_strings(&t, "lacks", &r->lacks);
     if (r->refuse_v4.count > 0)
@@ -325,6 +327,7 @@ static void decode_lists(struct speaker_report *r, const json_t *o, struct arena
     r->no_carrier = strings_of(o, "noCarrier", a);
     r->last_resort = strings_of(o, "lastResort", a);
     r->proxies = strings_of(o, "proxyArp", a);
+    r->gateway_faults = strings_of(o, "gatewayFaults", a);
     r->lacks = strings_of(o, "lacks", a);
     list = json_object_get(o, "history");
     if (json_is_array(list)) {

@@ -14,6 +14,7 @@
  *                     "silentMs": 400, "addresses": 2, "connections": 48, "partial": false}],
  *      "diversionObstacle": "...", "avoided": ["fir"], "undiverted": ["default/media"],
  *      "unsteered": ["default/mail"], "steeringObstacle": "...",
+ *      "gatewayFaults": ["dmz: CAUSE; REMEDY"],
  *      "refuseIPv4": [], "refuseIPv6": ["tor"], "withoutBFD": ["tor"], "ipvs": false,
  *      "resolved": [{"peer": "tor", "address": "192.0.2.1", "source": "192.0.2.11", "asn": 64512}],
  *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
@@ -98,8 +99,9 @@ struct speaker_report {
     struct string_list last_resort;        /* those of them where some clients may still reach it */
     const struct unreachable *unreachable; /* as far as it counts in elections */
     size_t unreachable_count;
-    struct string_list proxies; /* hardware addresses of routers with proxy ARP */
-    struct string_list lacks;   /* a sentence for each feature that a missing permission prevents */
+    struct string_list gateway_faults; /* each begins with the name of the L2Advertisement */
+    struct string_list proxies;        /* hardware addresses of routers with proxy ARP */
+    struct string_list lacks; /* a sentence for each feature that a missing permission prevents */
     const struct session_down *sessions_down;
     size_t session_down_count;
     const struct resolved_peer *resolved;

@@ -184,6 +184,13 @@ static unsigned address_features(const struct speaker_options *o)
            (o->avoids_dead_nodes ? ADDRESS_DIVERT : 0u);
 }
 
+/* Whatever needs a rules process also enables steellb.io/gateway. */
+static bool has_rules(const struct speaker_options *o)
+{
+    return o->return_path || address_features(o) != 0 ||
+           (o->forwards_connections && speaker_options_has_membership(o));
+}
+
 /* A second call of speaker_leave would cut the handover short. */
 static void on_rules_died(void *arg)
 {
@@ -201,7 +208,7 @@ static int start_rules_process(struct speaker *sp, struct err *err)
         .address_features = address_features(o),
         .masquerade_mark = o->masquerade_mark,
         .forwards_connections = o->forwards_connections && speaker_options_has_membership(o),
-        .return_path = o->return_path,
+        .return_path = has_rules(o),
         .keeps_return_path = true,
         .seccomp = o->seccomp,
     };
@@ -255,6 +262,7 @@ static int open_announcer(struct speaker *sp, struct err *err)
         .gratuitous_rate = o->gratuitous_rate,
         .bgp_listen_port = o->bgp_listen_port,
         .return_path = o->return_path,
+        .uses_gateways = has_rules(o),
         .bgp_role = PEERING_CARRIER,
         .drain_delay_ns = o->drain_delay_ns,
         .drains_on_cordon = o->drains_on_cordon,

@@ -28,7 +28,7 @@ static void advice_free(struct advice *a)
     free(a);
 }
 
-static bool is_first_alive(const struct speaker *sp)
+bool speaker_is_first_alive(const struct speaker *sp)
 {
     const struct decide_world *w = &sp->config.world;
     size_t i = 0;
@@ -45,7 +45,7 @@ static void tell(struct speaker *sp, bool is_note, enum object_kind kind, const 
 
     LOG_AT(is_note ? LOG_INFO : LOG_WARN, "the configuration does not fit the nodes",
            F_S("kind", object_kind_name(kind)), F_S("name", name), F_S("reason", text));
-    if (o != NULL && is_first_alive(sp))
+    if (o != NULL && speaker_is_first_alive(sp))
         kube_event(sp->cluster.events, o, is_note ? KUBE_EVENT_NORMAL : KUBE_EVENT_WARNING,
                    "doesNotFitNodes", "%s", text);
 }

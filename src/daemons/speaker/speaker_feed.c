@@ -830,6 +830,7 @@ void speaker_feed_init(struct speaker *sp)
         .no_interface = service_event_no_interface,
         .monitor = service_event_monitor,
         .interfaces = on_interfaces,
+        .gateway_fault = speaker_on_gateway_fault,
         .peer = peer_event,
         .each_bgp_node = each_bgp_node,
         .steered_to = steered_to,

@@ -233,6 +233,19 @@ static void add_unsteered(const struct speaker *sp, struct speaker_report *r, st
     }
 }
 
+static struct string_list gateway_faults(const struct speaker *sp, struct arena *a)
+{
+    const struct gateway_faults *all = announcer_gateway_faults(sp->announcer);
+    struct string_list l = {.items = arena_calloc(a, all->count, sizeof(char *))};
+
+    for (size_t i = 0; i < all->count; i++) {
+        if (all->items[i].is_of_node)
+            l.items[l.count++] =
+                arena_printf(a, "%s: %s", all->items[i].advertisement, all->items[i].text);
+    }
+    return l;
+}
+
 static void collect(struct collected *c, struct speaker_report *r, const struct speaker *sp)
 {
     const struct membership *m = announcer_membership(sp->announcer);
@@ -262,6 +275,7 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
     }
     r->proxy = has_ipvs(sp) ? PROXY_IPVS : PROXY_OTHER;
     r->proxies = announcer_proxies(sp->announcer, c->arena);
+    r->gateway_faults = gateway_faults(sp, c->arena);
     speaker_rules_report(sp, r, c->arena);
     add_unsteered(sp, r, c->arena);
     if (m == NULL)

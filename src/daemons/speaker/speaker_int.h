@@ -399,6 +399,7 @@ void service_note_missing(struct speaker *sp, struct speaker_service *s, const c
 
 /* --- warnings about a configuration that does not fit the nodes: speaker_events.c --- */
 
+bool speaker_is_first_alive(const struct speaker *sp); /* by name; it reports for all */
 void advice_init(struct speaker *sp);
 void advice_schedule(struct speaker *sp); /* the nodes or the configuration have changed */
 void advice_done(struct speaker *sp);
@@ -441,3 +442,7 @@ void discovery_on_members(struct discovery *d);               /* members joined 
 void discovery_on_configured(struct discovery *d);            /* it can announce, and may join */
 void discovery_on_node(struct discovery *d, bool is_deleted); /* or added */
 bool discovery_has_peers(const struct discovery *d);          /* a list of the Pods has succeeded */
+
+/* --- speaker_gateways.c --- */
+
+void speaker_on_gateway_fault(void *arg, const struct gateway_fault *f); /* announce_feed */

@@ -503,6 +503,7 @@ static void on_interfaces(void *arg)
     struct announcer *a = arg;
 
     peering_on_interfaces(a->peering);
+    announcer_renew_returns(a);
     if (a->address_rules != NULL)
         address_rules_set_host(a->address_rules, l2_interfaces(a->l2));
     if (a->reachability != NULL)

@@ -15,6 +15,7 @@
 #include "announce/handover_wire.h"
 #include "announce/history.h"
 #include "announce/med_failover.h"
+#include "announce/pool_gateways.h"
 #include "base/err.h"
 #include "decide/decide_node.h"
 #include "l2/l2.h"
@@ -54,6 +55,9 @@ struct announce_feed {
     /* Interfaces, addresses or carriers of this node or the state of its rules changed, or a host
      * on its links was identified. May be NULL. */
     void (*interfaces)(void *arg);
+    /* Called with each new fault, and with NULL after announcer_gateway_faults has changed in any
+     * way. May be NULL. */
+    void (*gateway_fault)(void *arg, const struct gateway_fault *f);
     /* Reports an event of a BGP peer. May be NULL. */
     void (*peer)(void *arg, enum bgp_event event, const char *peer, const char *text);
     /* membership_options.shared; may be NULL. */
@@ -98,6 +102,7 @@ struct announcer_options {
     int64_t gratuitous_rate;  /* l2_options */
     uint16_t bgp_listen_port; /* 0: does not listen */
     bool return_path;         /* peering_options */
+    bool uses_gateways;       /* steellb.io/gateway works even without that */
     enum peering_role bgp_role;
     int64_t probe_interval_ns; /* between probes of an address; 0: no probes */
     int64_t drain_delay_ns;    /* from the start of a drain to the withdrawal */
@@ -196,6 +201,7 @@ void announcer_each_held(struct announcer *a, finding_fn fn, void *arg);
 const char *announcer_node_with(const struct announcer *a, const uint8_t mac[MAC_LEN]);
 /* The hardware addresses of routers with proxy ARP. */
 struct string_list announcer_proxies(const struct announcer *a, struct arena *to);
+const struct gateway_faults *announcer_gateway_faults(const struct announcer *a);
 const struct path_mtu *announcer_path_mtu(const struct announcer *a); /* NULL: off */
 /* relay_is_answering */
 bool announcer_hears_kernel(const struct announcer *a, const char *node);

@@ -59,8 +59,11 @@ struct announcer {
     struct address_rules *address_rules; /* NULL: off */
     struct relay *relay;                 /* NULL: off */
     struct return_path *returns;         /* NULL: off */
-    bool is_complete;                    /* every Service was evaluated once */
-    struct mono started; /* since then it is complete, and has heard the other speakers */
+    struct gateway_faults gateway_faults;
+    struct arena *gateway_arena; /* of those */
+    struct timer gateways_due;   /* checks them */
+    bool is_complete;            /* every Service was evaluated once */
+    struct mono started;         /* since then it is complete, and has heard the other speakers */
     struct ip held[HELD_ADDRESSES_MAX]; /* by other processes of this host */
     size_t held_count;
     struct ip unserved[MEMBER_CUT_OFF_MAX]; /* announcer_set_unserved */

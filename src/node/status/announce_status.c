@@ -111,6 +111,8 @@ static json_t *link_report(const struct announcer *a)
 
     link_warnings_each(announcer_l2(a), announcer_config(a), announcer_options(a)->node,
                        add_link_warning, array);
+    for (size_t i = 0; i < announcer_gateway_faults(a)->count; i++)
+        add_link_warning(array, announcer_gateway_faults(a)->items[i].text);
     return array;
 }
 

@@ -234,7 +234,9 @@ static bool selectors_equal(const struct selector_list *a, const struct selector
 static bool advs_equal(const struct l2_adv *a, const struct l2_adv *b)
 {
     return a->is_steady == b->is_steady && a->scores == NULL && b->scores == NULL &&
-           bitset_eq(&a->nodes, &b->nodes) && names_equal(&a->interfaces, &b->interfaces) &&
+           ip_eq(a->gateways[0], b->gateways[0]) && ip_eq(a->gateways[1], b->gateways[1]) &&
+           a->gateway_fault == b->gateway_fault && bitset_eq(&a->nodes, &b->nodes) &&
+           names_equal(&a->interfaces, &b->interfaces) &&
            selectors_equal(&a->service_selectors, &b->service_selectors);
 }
 
@@ -303,6 +305,7 @@ static void add_l2_advs(struct builder *b)
 
     for (size_t i = 0; i < all->count; i++)
         add_l2_adv(b, i, &advs[i]);
+    config_add_l2_gateways(b, advs);
     classes = classes_of(b, advs, all->count);
     for (size_t i = 0; i < b->pool_count; i++)
         attach_l2(b, &b->pools[i], advs, classes);

@@ -101,6 +101,9 @@ bool config_add_peer_from(struct subject *s, struct peer *p);
 /* Reads ANNOTATION_SOURCE_FROM, after the peer's addresses. */
 void config_add_source_from(struct subject *s, struct peer *p);
 
+/* Reads ANNOTATION_GATEWAY, once all L2Advertisements have their nodes and pools. */
+void config_add_l2_gateways(struct builder *b, struct l2_adv *advs);
+
 /* The steps of config_build, in the order of their dependencies. */
 void config_add_node_asns(struct builder *b);
 void config_add_peers(struct builder *b);    /* and their BFD profiles */

@@ -353,6 +353,25 @@ static size_t print_pools(struct text *t, const struct adv_list *g, size_t start
     return i;
 }
 
+/* The fault is printed too, because a speaker detects a change by this text. */
+static void print_l2_annotations(struct text *t, const struct l2_adv *adv)
+{
+    CLEANUP(text_done) struct text gateways = {0};
+
+    for (size_t i = 0; i < ARRAY_SIZE(adv->gateways); i++) {
+        if (adv->gateways[i].family != IP_NONE)
+            text_printf(&gateways, "%s%s", gateways.len > 0 ? "," : "",
+                        ip_format(adv->gateways[i]).s);
+    }
+    if (gateways.len > 0)
+        text_printf(t, "\n  annotations: {" ANNOTATION_GATEWAY ": \"%s\"%s}", text_str(&gateways),
+                    adv->is_steady ? ", " ANNOTATION_PLACEMENT ": steady" : "");
+    else if (adv->is_steady)
+        text_add(t, "\n  annotations: {" ANNOTATION_PLACEMENT ": steady}");
+    if (adv->gateway_fault != NULL)
+        text_printf(t, "\n  # %s", adv->gateway_fault);
+}
+
 static void print_l2_advs(struct text *t, const struct snapshot *c)
 {
     CLEANUP(gathered_done) struct adv_list g = {0};
@@ -371,8 +390,7 @@ static void print_l2_advs(struct text *t, const struct snapshot *c)
         size_t spec;
 
         open_metadata(t, metallb_v1, "L2Advertisement", g.items[i].name);
-        if (adv->is_steady)
-            text_add(t, "\n  annotations: {" ANNOTATION_PLACEMENT ": steady}");
+        print_l2_annotations(t, adv);
         spec = open_spec(t);
         i = print_pools(t, &g, i);
         print_nodes(t, c, &adv->nodes);

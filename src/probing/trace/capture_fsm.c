@@ -31,6 +31,7 @@ struct flow {
     uint32_t sequence;
     struct mono began, advanced; /* advanced: data was last acknowledged */
     struct direction in, out;
+    uint32_t link; /* of the last copy of a SYN: the topmost of stacked interfaces */
     bool is_probe, is_masqueraded, has_endpoint_reply, is_refused;
     bool is_confirmed; /* the client has received the SYN-ACK */
     bool is_aborted;   /* by a RST before that, as when a port in TIME_WAIT is reused */
@@ -116,6 +117,7 @@ static void see_from_client(const struct capture_fsm *c, struct flow *f, const s
 {
     if ((s->flags & SEGMENT_SYN) != 0) {
         see_syn(&f->in, s);
+        f->link = s->ifindex;
         if (f->in.syns > 1 && f->first_try == FATE_UNKNOWN && !f->is_probe)
             f->first_try = last_seen(c, f);
         return;
@@ -328,6 +330,9 @@ static void find_worst_client(struct capture_summary *s, const struct capture_fs
         if (failures > s->client_failures) {
             s->client_failures = (uint16_t)failures;
             s->client = c->flows[i].client;
+            s->client_link = c->flows[i].link;
+            s->is_asymmetric =
+                c->flows[i].out.syns > 0 && c->flows[i].out.ifindex != c->flows[i].link;
         }
     }
 }

@@ -33,6 +33,10 @@ static const struct problem *dropped(const struct path_evidence *e, const struct
                        is_v4 ? "net.ipv4.ip_forward" : "net.ipv6.conf.all.forwarding");
     if (hop->is_of_clients && s->lacks_route)
         return PROBLEM(a, NO_ROUTE_BACK, node);
+    if (hop->is_of_clients && s->is_filtered)
+        return PROBLEM(a, REVERSE_PATH, node, ip_format(s->client).s,
+                       e->is_bgp ? ""
+                                 : ". If the L2Advertisement lacks steellb.io/gateway, add it");
     if (hop->is_of_clients)
         return PROBLEM(a, CLIENT_DROPPED, node, ip_format(s->client).s,
                        e->is_restricted ? "loadBalancerSourceRanges, " : "");
@@ -111,6 +115,8 @@ const struct problem *path_problem(const struct path_evidence *e, const struct b
     case FATE_REPLY_LOST:
         if (!hop->is_of_clients && e->router.family == IP_NONE)
             return PROBLEM(a, REPLY_FILTERED, n->name);
+        if (hop->is_of_clients && !e->is_bgp && n->summary.is_asymmetric)
+            return PROBLEM(a, REPLY_ON_OTHER_LINK, n->name, ip_format(n->summary.client).s);
         return e->is_bgp && hop->is_of_clients ? PROBLEM(a, REPLY_UNACKNOWLEDGED, n->name)
                                                : PROBLEM(a, REPLY_LOST, n->name);
     case FATE_STALLED:

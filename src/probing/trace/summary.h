@@ -63,9 +63,12 @@ struct capture_summary {
     uint16_t endpoints_seen, endpoints_passing;
     struct endpoint_tally endpoints[SUMMARY_ENDPOINTS_MAX]; /* most failures first */
     size_t endpoint_count;
-    bool is_partial;     /* connections may be missing, because there was too much traffic */
-    bool has_dsr;        /* replies reached their client without passing this node */
-    bool is_next_hop;    /* CAPTURE_NEXT_HOP */
-    bool cannot_forward; /* the sysctl for IP forwarding is off */
-    bool lacks_route;    /* to `client` */
+    bool is_partial;      /* connections may be missing, because there was too much traffic */
+    bool has_dsr;         /* replies reached their client without passing this node */
+    bool is_next_hop;     /* CAPTURE_NEXT_HOP */
+    bool cannot_forward;  /* the sysctl for IP forwarding is off */
+    bool lacks_route;     /* to `client` */
+    bool is_filtered;     /* rp_filter drops the packets of `client` */
+    bool is_asymmetric;   /* the replies to `client` leave on another link than `client_link` */
+    uint32_t client_link; /* the ifindex on which its packets arrive; not sent to other nodes */
 };

@@ -10,6 +10,7 @@
 
 enum { KEEPS_SOURCE = 1, REQUESTED = 2 };
 enum { PARTIAL = 1, DSR = 2, NEXT_HOP = 4, CANNOT_FORWARD = 8, LACKS_ROUTE = 16 };
+enum { FILTERED = 32, ASYMMETRIC = 64 }; /* earlier releases ignore these flags */
 
 static void write_target(struct wr *w, const struct capture_target *t)
 {
@@ -43,7 +44,8 @@ static bool read_target(struct capture_target *t, struct rd *r)
 static void write_summary(struct wr *w, const struct capture_summary *s)
 {
     wr_u8(w, (uint8_t)(s->is_partial * PARTIAL | s->has_dsr * DSR | s->is_next_hop * NEXT_HOP |
-                       s->cannot_forward * CANNOT_FORWARD | s->lacks_route * LACKS_ROUTE));
+                       s->cannot_forward * CANNOT_FORWARD | s->lacks_route * LACKS_ROUTE |
+                       s->is_filtered * FILTERED | s->is_asymmetric * ASYMMETRIC));
     for (int i = 0; i < FATES; i++) {
         wr_u16(w, s->probes[i]);
         wr_u16(w, s->clients[i]);
@@ -81,6 +83,8 @@ static bool read_summary(struct capture_summary *s, struct rd *r)
     s->is_next_hop = (flags & NEXT_HOP) != 0;
     s->cannot_forward = (flags & CANNOT_FORWARD) != 0;
     s->lacks_route = (flags & LACKS_ROUTE) != 0;
+    s->is_filtered = (flags & FILTERED) != 0;
+    s->is_asymmetric = (flags & ASYMMETRIC) != 0;
     for (int i = 0; i < FATES; i++) {
         s->probes[i] = rd_u16(r);
         s->clients[i] = rd_u16(r);

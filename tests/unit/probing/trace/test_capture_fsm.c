@@ -37,6 +37,7 @@ static struct segment segment_of(char letter, bool is_probe)
         {'u', CLIENT, VIP, SEGMENT_SYN, ISN, 0, 0, 1, true},  /* untranslated */
         {'p', POD, NODE, SEGMENT_SYN | SEGMENT_ACK, REPLY_ISN, ISN + 1, 0, 2, false},
         {'s', VIP, CLIENT, SEGMENT_SYN | SEGMENT_ACK, REPLY_ISN, ISN + 1, 0, 1, true},
+        {'b', VIP, CLIENT, SEGMENT_SYN | SEGMENT_ACK, REPLY_ISN, ISN + 1, 0, 9, true},
         {'r', VIP, CLIENT, SEGMENT_RST | SEGMENT_ACK, 0, ISN + 1, 0, 1, true},
         {'R', CLIENT, VIP, SEGMENT_RST, ISN + 1, 0, 0, 1, false},
         {'A', CLIENT, VIP, SEGMENT_ACK, ISN + 1, REPLY_ISN + 1, 0, 1, false},
@@ -122,6 +123,15 @@ static void a_young_connection_extends_the_capture(void **state)
     free(done);
 }
 
+static void replies_on_another_link(void **state)
+{
+    (void)state;
+    assert_true(summary_of(play("SfpbSb", false, 0), 2).is_asymmetric);
+    assert_false(summary_of(play("SfpsSs", false, 0), 2).is_asymmetric);
+    assert_false(summary_of(play("SBfpbsSBbs", false, 0), 2).is_asymmetric);
+    assert_int_equal(summary_of(play("SBSB", false, 0), 2).client_link, 9);
+}
+
 static void probes_and_direct_server_return(void **state)
 {
     struct capture_summary s = summary_of(play("Sf", true, 7), 0);
@@ -173,6 +183,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(fates_of_clients),
+        cmocka_unit_test(replies_on_another_link),
         cmocka_unit_test(a_young_connection_extends_the_capture),
         cmocka_unit_test(excluded_clients_count_only_on_request),
         cmocka_unit_test(probes_and_direct_server_return),

@@ -107,6 +107,21 @@ static void a_balancing_node_is_not_blamed_for_the_pods_of_others(void **state)
     expect(CAUSE_DEGRADED, "not accepted by elm;");
 }
 
+static void a_second_link_is_named_only_on_evidence(void **state)
+{
+    (void)state;
+    probes(0, FATE_DROPPED);
+    clients(0, 5, 5);
+    expect(CAUSE_DEGRADED, "a firewall rule or a NetworkPolicy on that node");
+    oak->is_filtered = true;
+    expect(CAUSE_DEGRADED, "because rp_filter is 1");
+    oak->clients[FATE_DROPPED] = 0;
+    oak->clients[FATE_REPLY_LOST] = 5;
+    expect(CAUSE_SILENT, "but do not reach the client");
+    oak->is_asymmetric = true;
+    expect(CAUSE_SILENT, "steellb.io/gateway");
+}
+
 static void stray_clients_are_no_outage(void **state)
 {
     (void)state;
@@ -162,6 +177,7 @@ int main(void)
         cmocka_unit_test(dropped_probes_need_more_evidence),
         cmocka_unit_test(only_the_policy_local_lets_a_pod_tell_probes_from_clients),
         cmocka_unit_test(a_balancing_node_is_not_blamed_for_the_pods_of_others),
+        cmocka_unit_test(a_second_link_is_named_only_on_evidence),
         cmocka_unit_test(stray_clients_are_no_outage),
         cmocka_unit_test(loss_before_the_node_needs_a_complete_capture),
         cmocka_unit_test(a_node_without_a_session_is_no_next_hop),

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads ANNOTATION_GATEWAY of the L2Advertisements. A fault only keeps it from having an effect. */
+#include "config/config_int.h"
+#include "model/annotations.h"
+
+#include <string.h>
+
+#define NO_EFFECT "annotation " ANNOTATION_GATEWAY " has no effect, because "
+
+enum { FAMILIES = 2, GATEWAYS_MAX = 3 }; /* of each family on a node: netfilter/return_wish.h */
+
+static struct subject subject_of(struct builder *b, size_t index)
+{
+    return (struct subject){.b = b, .o = b->in.l2_advs.items[index], .wrapper = ""};
+}
+
+static void reject(struct subject *s, struct l2_adv *adv, const char *fault)
+{
+    adv->gateways[0] = adv->gateways[1] = (struct ip){0};
+    adv->gateway_fault = fault;
+    subject_warn(s, "%s", fault);
+}
+
+/* --- one advertisement --- */
+
+/* The unspecified address, loopback, IPv4-mapped addresses, multicast and broadcast are not. */
+static bool is_router_address(struct ip ip)
+{
+    static const char *const excluded[] = {"0.0.0.0/8", "127.0.0.0/8", "224.0.0.0/3", "::/64",
+                                           "ff00::/8"};
+    struct prefix p;
+
+    for (size_t i = 0; i < ARRAY_SIZE(excluded); i++) {
+        if (prefix_parse(&p, excluded[i]) && prefix_contains(p, ip))
+            return false;
+    }
+    return true;
+}
+
+/* Returns the fault, or NULL. */
+static const char *read_item(struct builder *b, struct l2_adv *adv, const char *item)
+{
+    struct ip ip, *to;
+
+    if (!ip_parse(&ip, item) || !is_router_address(ip))
+        return arena_printf(b->arena,
+                            NO_EFFECT "%s is not the IP of a router; use a value like "
+                                      "\"203.0.113.1,2001:db8::1\"",
+                            config_quote(b, item));
+    to = &adv->gateways[ip.family == IP_V6];
+    if (to->family != IP_NONE && !ip_eq(*to, ip))
+        return arena_printf(b->arena,
+                            NO_EFFECT "it has both %s and %s; give one gateway for each IP family",
+                            ip_format(*to).s, ip_format(ip).s);
+    *to = ip;
+    return NULL;
+}
+
+static void read_annotation(struct builder *b, size_t index, struct l2_adv *adv)
+{
+    struct subject s = subject_of(b, index);
+    const char *rest = label_find(&s.o->meta.annotations, ANNOTATION_GATEWAY);
+
+    while (rest != NULL && adv->gateway_fault == NULL) {
+        const size_t len = strcspn(rest, ",");
+        const char *fault = read_item(b, adv, arena_trimmed(b->scratch, rest, len));
+
+        if (fault != NULL)
+            reject(&s, adv, fault);
+        rest = rest[len] == ',' ? rest + len + 1 : NULL;
+    }
+}
+
+/* --- several advertisements --- */
+
+static bool has_gateway(const struct l2_adv *adv)
+{
+    return adv->gateways[0].family != IP_NONE || adv->gateways[1].family != IP_NONE;
+}
+
+/* Files may lack the Nodes. One node without labels stands in for them then. */
+static size_t node_count(const struct builder *b)
+{
+    return b->nodes.count > 0 ? b->nodes.count : 1;
+}
+
+static bool selects(const struct builder *b, const struct l2_adv *advs, size_t index, size_t node)
+{
+    return b->nodes.count > 0 ? bitset_has(&advs[index].nodes, node)
+                              : b->in.l2_advs.items[index]->l2_adv.node_selectors.count == 0;
+}
+
+/* A pool that both announce on the same interface of a node, or NULL. */
+static const char *common_pool(const struct builder *b, const struct l2_adv *advs, size_t x,
+                               size_t y)
+{
+    bool shares_link = advs[x].interfaces.count == 0 || advs[y].interfaces.count == 0;
+    bool shares_node = false;
+
+    for (size_t i = 0; i < advs[x].interfaces.count; i++)
+        shares_link |= string_list_has(&advs[y].interfaces, advs[x].interfaces.items[i]);
+    for (size_t i = 0; i < node_count(b) && !shares_node; i++)
+        shares_node = selects(b, advs, x, i) && selects(b, advs, y, i);
+    for (size_t i = 0; shares_link && shares_node && i < b->pool_count; i++) {
+        if (bitset_has(&b->pools[i].l2, x) && bitset_has(&b->pools[i].l2, y))
+            return b->pools[i].o->meta.name;
+    }
+    return NULL;
+}
+
+/* The older one keeps its gateway, since clients may depend on it. */
+static void check_conflict(struct builder *b, struct l2_adv *advs, size_t x, size_t y)
+{
+    const struct object *const *all = b->in.l2_advs.items;
+    const size_t newer = all[x]->meta.created_ns > all[y]->meta.created_ns ? x : y;
+    const struct l2_adv *older = &advs[x + y - newer];
+    struct subject s = subject_of(b, newer);
+
+    for (size_t f = 0; f < FAMILIES; f++) {
+        const struct ip kept = older->gateways[f], other = advs[newer].gateways[f];
+        const bool differs =
+            kept.family != IP_NONE && other.family != IP_NONE && !ip_eq(kept, other);
+        const char *pool = differs ? common_pool(b, advs, x, y) : NULL;
+
+        if (pool != NULL)
+            reject(&s, &advs[newer],
+                   arena_printf(b->arena,
+                                NO_EFFECT "%s conflicts with the gateway %s of L2Advertisement %s "
+                                          "for pool %s; use the same gateway, or different "
+                                          "spec.interfaces",
+                                ip_format(other).s, ip_format(kept).s, older->name, pool));
+    }
+}
+
+/* Returns whether it has warned. Each speaker decides which gateway it leaves out. */
+static bool check_limit(struct builder *b, const struct l2_adv *advs, size_t node, size_t family)
+{
+    struct ip seen[GATEWAYS_MAX];
+    size_t count = 0;
+
+    for (size_t i = 0; i < b->in.l2_advs.count; i++) {
+        const struct ip ip = advs[i].gateways[family];
+        struct subject s = subject_of(b, i);
+        bool is_new = ip.family != IP_NONE && selects(b, advs, i, node);
+
+        for (size_t k = 0; k < count; k++)
+            is_new = is_new && !ip_eq(seen[k], ip);
+        if (is_new && count == GATEWAYS_MAX) {
+            subject_warn(&s,
+                         "annotation " ANNOTATION_GATEWAY ": %s is one too many, because the limit "
+                         "is %d gateways of each IP family on a node; use nodeSelectors to spread "
+                         "the links over different nodes",
+                         ip_format(ip).s, GATEWAYS_MAX);
+            return true;
+        }
+        if (is_new)
+            seen[count++] = ip;
+    }
+    return false;
+}
+
+void config_add_l2_gateways(struct builder *b, struct l2_adv *advs)
+{
+    bool has_any = false;
+
+    for (size_t y = 0; y < b->in.l2_advs.count; y++) {
+        read_annotation(b, y, &advs[y]);
+        has_any |= has_gateway(&advs[y]);
+        for (size_t x = 0; x < y && has_gateway(&advs[y]); x++)
+            check_conflict(b, advs, x, y);
+    }
+    for (size_t i = 0; has_any && i < node_count(b) * FAMILIES; i++) {
+        if (check_limit(b, advs, i / FAMILIES, i % FAMILIES))
+            return;
+    }
+}

@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What `check` and `explain` find in the annotation steellb.io/gateway."""
+import pytest
+import yaml
+
+from lab.folder import endpoints, l2_advertisement, node, pool, service, steellb
+
+
+def advertisement(name, gateway, created="2026-01-01T00:00:00Z", **spec):
+    made = l2_advertisement(**spec)
+    made["metadata"].update(name=name, annotations={"steellb.io/gateway": gateway}, creationTimestamp=created)
+    return made
+
+
+def run(tmp_path, *command, objects):
+    (tmp_path / "all.yaml").write_text(yaml.safe_dump_all([pool("dmz", "203.0.113.240/28"), service("web"), *objects]))
+    done = steellb(*command, "-f", tmp_path)
+    return done.returncode, done.stdout + done.stderr
+
+
+def warnings(tmp_path, *objects):
+    status, said = run(tmp_path, "check", objects=objects)
+    assert status == 0, said
+    return [line for line in said.splitlines() if "steellb.io/gateway" in line]
+
+
+@pytest.mark.parametrize("value", ["203.0.113.1", "2001:db8::1, 203.0.113.1", "fe80::1"])
+def test_valid_values(tmp_path, value):
+    assert warnings(tmp_path, advertisement("a", value)) == []
+
+
+@pytest.mark.parametrize("value", ["", "router", "203.0.113.1/24", "203.0.113.1,", "0.0.0.0", "::", "ff02::2", "255.255.255.255", "a\nb"])
+def test_what_is_no_router(tmp_path, value):
+    [warning] = warnings(tmp_path, advertisement("a", value))
+    assert "L2Advertisement" in warning and "is not the IP of a router" in warning
+
+
+def test_two_of_one_family(tmp_path):
+    [warning] = warnings(tmp_path, advertisement("a", "203.0.113.1,203.0.113.2"))
+    assert "it has both 203.0.113.1 and 203.0.113.2" in warning
+
+
+@pytest.mark.parametrize("nodes", [[], [node("oak")]], ids=["without nodes", "with nodes"])
+def test_the_newer_one_has_the_conflict(tmp_path, nodes):
+    [warning] = warnings(tmp_path, advertisement("a", "203.0.113.2", "2026-02-01T00:00:00Z"), advertisement("b", "203.0.113.1"), *nodes)
+    assert "203.0.113.2 conflicts with the gateway 203.0.113.1 of L2Advertisement b for pool dmz" in warning
+
+
+@pytest.mark.parametrize("field", ["interfaces", "nodeSelectors", "ipAddressPools"])
+def test_different_links_nodes_or_pools_do_not_conflict(tmp_path, field):
+    specs = [{field: [{"matchLabels": {"rack": name}} if field == "nodeSelectors" else name]} for name in ("dmz", "other")]
+    assert warnings(tmp_path, pool("other", "198.51.100.0/28"), advertisement("a", "203.0.113.1", **specs[0]),
+                    advertisement("b", "203.0.113.2", **specs[1])) == []
+
+
+def test_the_limit(tmp_path):
+    made = [advertisement(f"a{n}", f"198.18.{n}.1", interfaces=[f"eth{n}"]) for n in range(4)]
+    assert warnings(tmp_path, *made[:3]) == []
+    [warning] = warnings(tmp_path, *made)
+    assert "198.18.3.1 is one too many" in warning
+
+
+def test_explain_names_the_fault(tmp_path):
+    _, said = run(tmp_path, "explain", "web", objects=[advertisement("a", "router"), node("oak"), endpoints("web", ["oak"])])
+    assert '"router" is not the IP of a router' in said and "announce" in said
