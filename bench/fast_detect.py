@@ -4,7 +4,7 @@
 
     bench/fast_detect.py [--steellb build/src/steellb] [--rounds 5] [--fast-detect auto] [--idle 30]
 
-The network of demo/run. In each round the owner's process is killed at a random moment within an interval; the
+The network is that of three_nodes.py. In each round the owner's process is killed at a random moment within an interval; the
 clock stops at the kernel's time stamp of the frame at the client. Each outage makes the next return later, so rounds get
 longer, up to a minute. Goals: every round below 400 ms with auto, below 250 ms with 50msx3; an idle speaker below 0.2 %
 of a core with auto. bench/false_moves.py counts false alarms.

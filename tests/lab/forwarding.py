@@ -7,8 +7,7 @@ import socket
 import struct
 import subprocess
 import time
-
-import pytest
+import unittest
 
 from lab import lan
 from lab.api_server import ApiServer
@@ -109,8 +108,6 @@ class Site(Wires):
 
     def __init__(self, net, names, build_lan=lan.build_lan):
         build_lan(net, names)
-        if "not permitted" in net.run("lan", "nft", "--check", "table ip t { chain c { ip ttl set 1; }; }", check=False):
-            pytest.skip("connection forwarding needs root here, because this kernel lets no rule change a packet in a user namespace")
         super().__init__(net, names)
         self.processes = {}
         with InNamespace(net._name("client")):
@@ -136,6 +133,8 @@ class Site(Wires):
             for ip, vip, pod in (("ip", VIPS[0], self.pods[name][0]), ("ip6", VIPS[1], f"[{self.pods[name][1]}]"))))
 
     def start(self, *names, flags=("--forward-connections",), prefix=(), program=None):
+        if "--forward-connections" in flags and (reason := why_forwarding_needs_root(self.net, "lan")):
+            raise unittest.SkipTest(reason)  # the demo runs without pytest
         for name in names or self.names:
             self.processes[name] = self.net.popen(
                 name, *prefix, program or binary(), "speaker", f"--kubeconfig={self.net.folder}/kubeconfig", "--namespace", NAMESPACE,
@@ -148,6 +147,12 @@ class Site(Wires):
             self.processes[name].kill()
         for name in names or self.names:
             self.processes[name].wait()
+
+
+def why_forwarding_needs_root(net, ns):
+    if "not permitted" in net.run(ns, "nft", "--check", "table ip t { chain c { ip ttl set 1; }; }", check=False):
+        return "this kernel lets no rule change a packet in a user namespace, so connection forwarding needs root"
+    return ""
 
 
 def verified(status):

@@ -50,7 +50,7 @@ def transfers(connections):
     with concurrent.futures.ThreadPoolExecutor(2 * len(connections)) as pool:
         for ends in connections:
             for s in ends:
-                s.settimeout(6 * PATIENCE)
+                s.settimeout(PATIENCE)
         pairs = [(pool.submit(send, ends[i % 2]), pool.submit(receive, ends[1 - i % 2])) for i, ends in enumerate(connections)]
         try:
             yield
@@ -60,11 +60,11 @@ def transfers(connections):
 
 
 def until_adopted(site, count):
-    until(lambda: entries(site, "fir") == count, 3 * PATIENCE, "fir adopts the connections", step=0.1)
+    until(lambda: entries(site, "fir") == count, PATIENCE, "fir adopts the connections", step=0.1)
 
 
 def until_given_back(site, count):
-    until(lambda: entries(site, "fir") == 0, 3 * PATIENCE, "fir gives the connections back", step=0.1)
+    until(lambda: entries(site, "fir") == 0, PATIENCE, "fir gives the connections back", step=0.1)
     until_counts(site, protected=count, unprotected=0)
 
 
@@ -84,7 +84,7 @@ def test_a_false_death_leaves_no_trace(site):
     time.sleep(7)
     site.mend("fir")
     for _, server in once:
-        server.settimeout(3 * PATIENCE)
+        server.settimeout(PATIENCE)
         assert server.recv(1) == b"?"
     site.until_active()
     until_given_back(site, len(connections))
@@ -126,7 +126,7 @@ def test_a_second_failure_at_any_moment_breaks_nothing(site):
             die(site)
             until_adopted(site, len(connections))
             site.mend("oak")
-            until(lambda: entries(site, "fir") < len(connections), 3 * PATIENCE, "fir begins to give back", step=0.001)
+            until(lambda: entries(site, "fir") < len(connections), PATIENCE, "fir begins to give back", step=0.001)
         die(site)
         until_adopted(site, len(connections))
     assert broken(connections) == 0

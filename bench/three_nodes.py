@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The network of the demo and of bench/fast_detect.py: three nodes and a client on one bridge, each in
+"""The network of bench/fast_detect.py: three nodes and a client on one bridge, each in
 a network namespace of its own, and a second network where the nodes find each other; on every node a `steellb run` on the
 same folder of Kubernetes YAML, and an HTTP server that says which node it is.
 """
@@ -51,22 +51,6 @@ NODE = """\
 apiVersion: v1
 kind: Node
 metadata: {name: %s}
-"""
-
-# Sends requests in a loop with a short timeout, and prints the time and the node of each reply.
-WATCHER = r"""
-import socket, sys, time
-while True:
-    began = time.monotonic()
-    try:
-        with socket.create_connection((sys.argv[1], 80), timeout=0.02) as s:
-            s.sendall(b"GET / HTTP/1.0\r\n\r\n")
-            with s.makefile("rb") as answer:
-                words = answer.read().split()
-        print("%.4f %s" % (time.monotonic(), words[-1].decode()), flush=True)
-    except OSError:
-        pass
-    time.sleep(max(0, 0.005 - (time.monotonic() - began)))
 """
 
 SERVER = r"""
@@ -163,35 +147,6 @@ def print_logs(net):
         if os.path.exists(log_path(net, node)):
             with open(log_path(net, node), encoding="utf-8") as f:
                 print("--- %s\n%s" % (node, f.read()), flush=True)
-
-
-def watch(net):
-    """Starts the client's request loop. Returns the file in which it records the replies."""
-    record = os.path.join(net.folder, "answers")
-    with open(record, "w", encoding="utf-8") as f:
-        net.popen("client", PYTHON, "-c", WATCHER, ADDRESS, stdout=f)
-    return record
-
-
-def answers(record):
-    """[(monotonic seconds, node)] of the complete lines so far."""
-    with open(record, encoding="utf-8") as f:
-        return [(float(t), node) for t, node in (line.split() for line in f.read().split("\n")[:-1])]
-
-
-def gap(seen, lost, since):
-    """Seconds between the last answer of the lost node and the first one of another after `since`; None before that."""
-    first = min((t for t, node in seen if node != lost and t > since), default=None)
-    return None if first is None else first - max(t for t, node in seen if node == lost and t < first)
-
-
-def cut(net, node):
-    """Takes the node's LAN link down at the switch, so that the node sees the loss of carrier."""
-    net.run("lan", "ip", "link", "set", node, "down")
-
-
-def mend(net, node):
-    net.run("lan", "ip", "link", "set", node, "up")
 
 
 def status(net, node):
