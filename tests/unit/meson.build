@@ -104,6 +104,7 @@ foreach name, deps : {
   'relay/shadow_fsm': [relay],
   'relay/shadow_peers': [relay],
   'relay/shadow_pod_fsm': [relay],
+  'relay/shadow_table': [relay],
   'relay/shadow_tag': [relay],
   'monitor/service_sample': [monitor],
   'status/bgp_reply': [peering_bench, decide_fixture, status],
