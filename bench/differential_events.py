@@ -261,14 +261,17 @@ class Events:
             yield
 
     def stall_node(self, node: str) -> None:
-        """On an overloaded machine, the stall can last much longer than planned."""
-        seconds, flows, began = self.random.uniform(0.3, 2.5), self.site.entering_through(node), time.monotonic()
+        """On an overloaded machine, the stall can last much longer than planned. That excuses no loss in a later event."""
+        seconds, flows = self.random.uniform(0.3, 2.5), self.site.entering_through(node)
         say(f"stall the node {node} for {seconds:.1f} s")
         with self._paused(node):
+            began = time.monotonic()
             time.sleep(seconds)
         if time.monotonic() - began > DEAD_S:
             say(f"the stall has lasted for up to {time.monotonic() - began:.1f} s")
-            self.outcome.through_dead_node |= flows
+            self._settle()
+            self.client.check()
+            self.outcome.through_dead_node |= flows - self.client.long_flows()
 
     def pause_node(self, node: str) -> None:
         """The other nodes give up on it, but it returns with all its state."""
