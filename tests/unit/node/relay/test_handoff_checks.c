@@ -262,9 +262,7 @@ static void the_pods_node_accepts_only_its_own_pods_behind_our_ips(void **state)
     AT_POD(lab.pods_node = PEER, NO_ENDPOINT, NO_ENDPOINT);
     AT_POD(lab.flow.service.ip = GATEWAY, NO_ENDPOINT, NO_ENDPOINT);
     AT_POD(lab.peer->is_verified = false, NO_PEER, NO_PEER);
-    reset(SELF);
-    lab.pods_node = NULL;
-    assert_int_equal(take(), HANDOFF_OK);
+    AT_POD(lab.pods_node = NULL, OK, OK);
 }
 
 static void a_hand_off_needs_a_giver_that_goes_and_a_taker_that_stays(void **state)
@@ -321,6 +319,22 @@ static void the_search_for_an_unlisted_pod_is_limited_and_its_result_expires(voi
     assert_int_equal(give(), HANDOFF_NO_ENDPOINT);
 }
 
+static void an_unlisted_pod_gets_shadows_once_a_peer_has_it(void **state)
+{
+    (void)state;
+    reset(NULL);
+    lab.checks.seek_ns = 10 * NS_PER_SEC;
+    for (int seconds = 0; seconds < 15; seconds++) {
+        assert_int_equal(shadow(), HANDOFF_NO_ENDPOINT);
+        assert_int_equal(handoff_checks_should_seek(&lab.checks, lab.flow.pod.ip),
+                         seconds % 11 < 3);
+        fake_clock.ns += NS_PER_SEC;
+    }
+    assert_true(handoff_checks_on_found(&lab.checks, lab.flow.pod.ip, PEER));
+    assert_int_equal(shadow(), HANDOFF_OK);
+    assert_string_equal(lab.node, PEER);
+}
+
 static void a_search_asks_each_capable_peer_once(void **state)
 {
     const char *peers[RELAY_PEERS_MAX];
@@ -349,6 +363,7 @@ int main(void)
         cmocka_unit_test(replies_use_another_link_only_as_before_or_in_a_shutdown),
         cmocka_unit_test(an_obstacle_is_noticed_within_a_second),
         cmocka_unit_test(the_search_for_an_unlisted_pod_is_limited_and_its_result_expires),
+        cmocka_unit_test(an_unlisted_pod_gets_shadows_once_a_peer_has_it),
         cmocka_unit_test(a_search_asks_each_capable_peer_once),
     };
 

@@ -126,9 +126,11 @@ static void a_pass_ends_even_if_it_is_slow_or_loses_its_records(void **state)
 {
     (void)state;
     grow_to(3);
-    for (int i = 0; i < 3; i++) {
+    for (uint32_t i = 0; i < 3; i++) {
+        const struct handoff_flow f = flow(IP_V4, i);
+
         now = mono_add(now, SHADOW_PASS_NS);
-        assert_non_null(shadow_next_in_pass(&table, now, 0));
+        assert_ptr_equal(shadow_next_in_pass(&table, now, 0), shadow_find(&table, &f));
     }
     assert_null(shadow_next_in_pass(&table, now, 0));
     assert_non_null(shadow_next_in_pass(&table, now, 0));
