@@ -6,7 +6,7 @@ import sys
 from lab import images
 from lab.programs import ROOT
 
-EVENTS = ("migrate", "terminate", "vanish", "migrate_with_ip", "delete_speaker", "reboot", "lose_power")
+EVENTS = ("stall_node+pause_node", "migrate", "terminate", "vanish", "migrate_with_ip", "delete_speaker", "reboot", "lose_power")
 
 
 def test_the_defaults_harm_no_connection(tmp_path):
