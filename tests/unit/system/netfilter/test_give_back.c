@@ -164,6 +164,8 @@ static void a_hand_off_ends_the_adoption(void **state)
     lab_begin(state);
     adopt();
     assert_int_equal(lab_step(HANDOFF_FIND), HANDOFF_OK);
+    lab_intercept(reject_transactions);
+    assert_int_equal(lab_step(HANDOFF_TAKE), HANDOFF_KERNEL);
     assert_int_equal(lab_step(HANDOFF_TAKE), HANDOFF_OK);
     assert_int_equal(give_back(), HANDOFF_UNTRACKED);
     assert_true(stays_adopted());
@@ -184,6 +186,49 @@ static void a_failure_leaves_both_paths(void **state)
         assert_true(lab_translates(lab.source, lab.pod, ACK, lab.source, lab.pod));
     }
     assert_int_equal(give_back(), HANDOFF_RETURNED);
+}
+
+static int take_the_place_of_the_new_entry(uint16_t type, int nth)
+{
+    const struct tcp_entry rival = {.from = lab.source,
+                                    .to = lab.pod,
+                                    .new_from = lab.source,
+                                    .new_to = lab_end(lab.family, 6, 1),
+                                    .expires_s = 100};
+
+    if (type == DELETE && nth == 1) {
+        lab_flush();
+        assert_int_equal(tcp_entry_change(lab.nl, tcp_entry_write_create, &rival), 0);
+    }
+    if (type == GET && flow_end_eq(lab_entry(rival.from, rival.to).new_to, rival.new_to))
+        assert_int_equal(tcp_entry_change(lab.nl, tcp_entry_write_delete, &rival), 0);
+    return 0;
+}
+
+static void both_paths_are_restored_if_the_new_entry_is_rejected(void **state)
+{
+    lab_begin(state);
+    adopt();
+    lab_intercept(take_the_place_of_the_new_entry);
+    assert_int_equal(give_back(), HANDOFF_KERNEL);
+    assert_true(stays_adopted());
+    assert_true(lab_translates(lab.source, lab.pod, ACK, lab.source, lab.pod));
+}
+
+static int flush_before_the_deletion(uint16_t type, int nth)
+{
+    if (type == DELETE && nth == 1)
+        lab_flush();
+    return 0;
+}
+
+static void a_failed_deletion_does_not_matter_if_the_new_entry_exists(void **state)
+{
+    lab_begin(state);
+    adopt();
+    lab_intercept(flush_before_the_deletion);
+    assert_int_equal(give_back(), HANDOFF_RETURNED_IDLE);
+    assert_true(own().is_open);
 }
 
 static void no_packet_creates_an_entry_between_the_two(void **state)
@@ -233,6 +278,10 @@ static void a_claimed_entry_passes_all_packets_and_does_not_expire(void **state)
     look_up(HANDOFF_KNOWN);
     assert_false(entry().is_liberal);
     lab.flow.source.port--;
+    lab.flow.pod.port++;
+    look_up(HANDOFF_KNOWN);
+    assert_false(entry().is_liberal);
+    lab.flow.pod.port--;
     look_up(HANDOFF_KNOWN);
     assert_true(has_long_timeout(entry()));
     assert_true(exchanges(OUT_OF_WINDOW));
@@ -311,6 +360,16 @@ static void an_idle_entry_still_expires(void **state)
     assert_false(has_long_timeout(entry()));
 }
 
+static void a_closing_entry_keeps_its_short_timeout(void **state)
+{
+    lab_begin(state);
+    lab_open_at_entry();
+    assert_true(lab_passes(lab.client, lab.service, FIN | ACK));
+    look_up(HANDOFF_KNOWN);
+    look_up(HANDOFF_RETURNED);
+    assert_false(has_long_timeout(entry()));
+}
+
 static int reconnect(uint16_t type, int nth)
 {
     if (type == TRANSACTION && nth == 1) {
@@ -339,13 +398,17 @@ int main(void)
         TEST(a_reused_source_port_gets_no_old_connection),
         TEST(a_hand_off_ends_the_adoption),
         TEST(a_failure_leaves_both_paths),
+        TEST(both_paths_are_restored_if_the_new_entry_is_rejected),
+        TEST(a_failed_deletion_does_not_matter_if_the_new_entry_exists),
         TEST(no_packet_creates_an_entry_between_the_two),
+        TEST(loosen),
         TEST(a_claimed_entry_passes_all_packets_and_does_not_expire),
         TEST(an_entry_that_has_missed_nothing_keeps_its_windows),
         TEST(an_entry_that_has_missed_packets_learns_the_new_windows),
         TEST(an_entry_that_loses_track_again_starts_over),
         TEST(evidence_from_before_a_second_adoption_does_not_count),
         TEST(an_idle_entry_still_expires),
+        TEST(a_closing_entry_keeps_its_short_timeout),
         TEST(the_clients_next_connection_is_not_replaced),
     };
 

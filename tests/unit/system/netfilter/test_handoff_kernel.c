@@ -89,7 +89,11 @@ static void a_listing_says_why_a_connection_must_stay(void **state)
     lab.has_zone = false;
     lab.is_offloaded = true;
     assert_int_equal(list_one(), HANDOFF_MARKED);
+    assert_true(lab_passes(lab.client, lab.service, RST)); /* a flowtable hides the state */
+    assert_int_equal(list_one(), HANDOFF_MARKED);
     lab.is_offloaded = false;
+    lab_flush();
+    lab_open_at_entry();
     lab_mark(lab.client, lab.service, 4);
     assert_int_equal(list_one(), HANDOFF_MARKED);
     assert_false(lab_entry(lab.client, lab.service).is_liberal);
@@ -127,6 +131,21 @@ static void a_late_or_rejected_release_keeps_the_entry_and_says_so(void **state)
     lab_intercept(reject_deletions);
     assert_int_equal(lab_step(HANDOFF_RELEASE), HANDOFF_NO_ANSWER);
     assert_true(serves_client_as(lab.source));
+}
+
+static int expire_before_the_deletion(uint16_t type, int nth)
+{
+    if (type == DELETE && nth == 1)
+        lab_flush();
+    return 0;
+}
+
+static void an_entry_that_expires_meanwhile_counts_as_released(void **state)
+{
+    lab_begin(state);
+    lab_open_at_entry();
+    lab_intercept(expire_before_the_deletion);
+    assert_int_equal(lab_step(HANDOFF_RELEASE), HANDOFF_OK);
 }
 
 static void a_release_spares_the_clients_next_connection(void **state)
@@ -185,7 +204,10 @@ static void a_repeated_offer_and_an_undo_freeze_the_flow_again(void **state)
     assert_int_equal(lab_step(HANDOFF_TAKE), HANDOFF_OK);
     (void)lab_request((struct handoff_request){.step = HANDOFF_THAW}, NULL, 0);
     assert_int_equal(lab_step(HANDOFF_TAKE), HANDOFF_KNOWN);
-    assert_false(lab_passes(lab.source, lab.pod, ACK));
+    lab_flush();
+    assert_false(lab_passes(lab.source, lab.pod, ACK) || lab_passes(lab.pod, lab.source, ACK));
+    lab_open_own();
+    assert_int_equal(lab_step(HANDOFF_TAKE), HANDOFF_OK);
     (void)lab_request((struct handoff_request){.step = HANDOFF_THAW}, NULL, 0);
     assert_int_equal(lab_step(HANDOFF_UNDO), HANDOFF_OK);
     lab_flush();
@@ -211,6 +233,17 @@ static void the_clients_other_connection_is_replaced_only_if_it_is_closed(void *
     assert_true(lab_passes(lab.client, lab.service, RST));
     assert_int_equal(lab_step(HANDOFF_TAKE), HANDOFF_OK);
     assert_true(serves_client_as(lab.source));
+}
+
+/* The kernel also finds an entry by its reply tuple. */
+static void a_connection_from_the_service_ip_to_the_client_is_never_deleted(void **state)
+{
+    lab_begin(state);
+    lab_open_own();
+    assert_true(lab_passes(lab.service, lab.client, SYN));
+    assert_int_not_equal(lab_step(HANDOFF_TAKE), HANDOFF_OK);
+    assert_int_equal(lab_count_entries(), 2);
+    assert_true(is_unchanged());
 }
 
 static void a_failure_leaves_the_connection_as_it_was(void **state)
@@ -274,12 +307,14 @@ int main(void)
         TEST(a_listing_says_why_a_connection_must_stay),
         TEST(a_release_deletes_the_entry_and_its_element_in_served),
         TEST(a_late_or_rejected_release_keeps_the_entry_and_says_so),
+        TEST(an_entry_that_expires_meanwhile_counts_as_released),
         TEST(a_release_spares_the_clients_next_connection),
         TEST(a_connection_is_taken_once_and_can_be_given_up),
         TEST(the_freeze_drops_only_the_untracked_packets_of_the_flow),
         TEST(a_repeated_offer_and_an_undo_freeze_the_flow_again),
         TEST(a_refused_flow_is_not_frozen),
         TEST(the_clients_other_connection_is_replaced_only_if_it_is_closed),
+        TEST(a_connection_from_the_service_ip_to_the_client_is_never_deleted),
         TEST(a_failure_leaves_the_connection_as_it_was),
         TEST(an_entry_in_a_flowtable_is_left_alone),
         TEST(a_connection_that_ends_during_the_freeze_is_not_revived),

@@ -129,14 +129,16 @@ static void each_speaker_knows_its_own_tag(void **state)
 {
     lab_begin(state);
     lab_open_own();
-    for (uint8_t tag = 1; tag <= TCP_TAG_MAX; tag++) {
-        lab.tag = tag;
+    for (int tag = 1; tag <= TCP_TAG_MAX; tag++) {
+        lab.tag = (uint8_t)tag;
         assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_UNCONFIRMED);
         assert_true(is_unchanged());
         assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_OK);
-        for (lab.tag = 1; lab.tag <= TCP_TAG_MAX; lab.tag++)
+        for (int other = 1; other <= TCP_TAG_MAX; other++) {
+            lab.tag = (uint8_t)other;
             assert_int_equal(lab_step(SHADOW_VERIFY),
-                             lab.tag == tag ? HANDOFF_OK : HANDOFF_UNTRACKED);
+                             other == tag ? HANDOFF_OK : HANDOFF_UNTRACKED);
+        }
     }
     assert_false(lab_passes(lab.source, lab.pod, ACK | OUT_OF_WINDOW));
 }
@@ -312,6 +314,23 @@ static void the_freeze_stops_new_entries_between_the_two_ips_until_the_thaw(void
     assert_true(lab_passes(lab.remapped, lab.pod, SYN));
 }
 
+static void the_freeze_covers_the_ip_that_the_pod_sees_even_after_a_closed_connection(void **state)
+{
+    struct handoff_flow flows[2], results[2];
+    const struct handoff_request q = {.step = SHADOW_ADOPT, .flows = flows, .count = 2, .tag = 1};
+
+    lab_begin(state);
+    lab_open(lab.source, lab.pod, lab.stranger, lab.pod);
+    assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_UNCONFIRMED);
+    flows[0] = lab_flow(lab.family, 1);
+    flows[1] = lab.flow;
+    assert_int_equal(lab_request(q, results, 2), 2);
+    assert_int_equal(results[1].result, HANDOFF_OK);
+    lab_flush();
+    assert_false(lab_passes(lab.pod, lab.stranger, ACK));
+    assert_false(lab_passes(lab.pod, lab.source, ACK));
+}
+
 /* --- after an adoption --- */
 
 static void a_renewal_keeps_an_established_entry(void **state)
@@ -374,6 +393,9 @@ static void a_renewal_spares_the_clients_next_connection(void **state)
     lab_open(lab.client, lab.service, lab.stranger, lab.pod);
     lab_set_timeout(lab.client, lab.service, 100);
     assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_UNTRACKED);
+    lab.flow.source = lab.stranger;
+    lab.flow.pod.port++;
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_UNTRACKED);
     assert_false(has_long_timeout(lab.client, lab.service));
 }
 
@@ -425,6 +447,7 @@ int main(void)
         TEST(a_harmless_error_does_not_fail_an_adoption),
         TEST(nothing_is_adopted_without_the_freeze),
         TEST(the_freeze_stops_new_entries_between_the_two_ips_until_the_thaw),
+        TEST(the_freeze_covers_the_ip_that_the_pod_sees_even_after_a_closed_connection),
         TEST(a_renewal_keeps_an_established_entry),
         TEST(a_reset_through_the_bypass_ends_the_entry),
         TEST(the_bypass_ends_with_the_connection),
