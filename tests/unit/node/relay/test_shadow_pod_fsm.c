@@ -361,8 +361,8 @@ static void a_large_adoption_comes_in_batches_and_can_stop_between_them(void **s
     size_t first;
 
     (void)state;
-    for (uint16_t i = 1; i <= MANY; i++)
-        (void)protect(ENTRY, flow(i, i));
+    for (uint32_t i = 1; i <= MANY; i++)
+        (void)protect(ENTRY, flow(i, (uint16_t)i));
     declare(ENTRY, SHADOW_PEER_DEAD);
     assert_true(asks());
     first = lab.work.count;
