@@ -102,8 +102,9 @@ static json_t *endpoints_of(int service, char family)
         json_array_append_new(endpoints,
                               json_pack("{s:[o], s:s, s:{s:b, s:b, s:b}}", "addresses", address,
                                         "nodeName", host_name(n), "conditions", "ready",
-                                        pods[n] == 'R' || pods[n] == 'P', "serving", pods[n] != 'S',
-                                        "terminating", pods[n] == 'T' || pods[n] == 'P'));
+                                        pods[n] != 'S' && pods[n] != 'T', "serving",
+                                        pods[n] != 'S' && pods[n] != 'U', "terminating",
+                                        pods[n] == 'T' || pods[n] == 'P'));
     }
     return endpoints;
 }

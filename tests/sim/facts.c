@@ -172,6 +172,7 @@ bool services_may_share(const struct service_facts *a, const struct service_fact
 static struct endpoint_facts read_endpoints(int service)
 {
     struct endpoint_facts e = {0};
+    unsigned healthy = 0, ending = 0;
     const struct api_object *o;
     const json_t *item;
     size_t k;
@@ -182,14 +183,17 @@ static struct endpoint_facts read_endpoints(int service)
         json_array_foreach(json_at(o->json, "endpoints"), k, item)
         {
             unsigned node = node_named(json_text_at(item, "nodeName"));
+            const bool is_ready = json_is_true(json_at(item, "conditions.ready"));
+            const bool serves = json_is_true(json_at(item, "conditions.serving"));
+            const bool stays = !json_is_true(json_at(item, "conditions.terminating"));
 
-            e.ready |= json_is_true(json_at(item, "conditions.ready")) &&
-                               !json_is_true(json_at(item, "conditions.terminating"))
-                           ? node
-                           : 0;
-            e.serving |= json_is_true(json_at(item, "conditions.serving")) ? node : 0;
+            e.serving |= is_ready || serves ? node : 0;
+            e.staying |= is_ready && stays ? node : 0;
+            healthy |= serves && stays ? node : 0;
+            ending |= serves && !stays ? node : 0;
         }
     }
+    e.ready = e.staying == 0 || ending == 0 ? e.staying : healthy != 0 ? healthy : ending;
     return e;
 }
 

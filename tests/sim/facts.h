@@ -27,7 +27,9 @@ struct service_facts {
 };
 
 struct endpoint_facts {
-    unsigned ready, serving; /* nodes; serving includes ready */
+    unsigned serving; /* nodes with an endpoint that counts */
+    unsigned staying; /* those with one that is ready, and does not terminate */
+    unsigned ready;   /* those to which the others yield */
 };
 
 struct pool_facts {

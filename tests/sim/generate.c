@@ -500,7 +500,7 @@ static const struct choice {
      .pattern = "stop n$N how=crash for=$D proxy=<2000|8000|20000|8000 early=1>"},
     {SINGLE, LAYER_2, 3, .fn = add_single_fault},
     {FORWARDING, SERVICE, 4, .pattern = "forwarding n$N for=<1500|4000|15000>"},
-    {PUBLISHED, ENDPOINTS, 4, .pattern = "pods a<0|1|2> on=<R|P|-><R|P|-><R|P|T>"},
+    {PUBLISHED, ENDPOINTS, 4, .pattern = "pods a<0|1|2> on=<R|P|U|-><R|P|U|-><R|P|T>"},
     {BACKENDS, SERVICE, 4, .pattern = "apply s$S steellb.io/share=<any-backends|any-backends|>"},
     {NODE_IPS, SERVICE, 12, .pattern = "apply s$S metallb.io/address-pool=<p5|p5|p5|>"},
     {NODE_IPS, SERVICE, 8, .pattern = "apply n$N unready=1", .undo = "apply n$= unready="},

@@ -113,7 +113,7 @@ static void check_list(int service)
     const struct service_facts *s = &facts()->services[service];
     const unsigned listed = listed_nodes(s);
     const unsigned fit = ready_nodes() & ~facts()->draining &
-                         (s->is_local ? facts()->endpoints[service].ready : ~0U);
+                         (s->is_local ? facts()->endpoints[service].staying : ~0U);
     const size_t wanted = (size_t)__builtin_popcount(fit) * (s->has_v4 + s->has_v6);
 
     if (s->node_ip_count == 0 &&

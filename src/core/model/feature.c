@@ -19,6 +19,7 @@ static const char *const names[FEATURES] = {
     [FEATURE_DRAIN] = "full-drain",
     [FEATURE_SHARING] = "any-backends",
     [FEATURE_BALANCE] = "balance",
+    [FEATURE_SERVING_YIELD] = "serving-yield",
 };
 
 const char *feature_name(enum feature f)

@@ -26,8 +26,9 @@ enum feature {
     FEATURE_DRAIN,          /* a drained node ranks last, and hands off its connections */
     FEATURE_SHARING,        /* decide/decide_sharing.h */
     FEATURE_BALANCE,        /* decide/decide_balance.h */
+    FEATURE_SERVING_YIELD,  /* a serving Pod yields only to a serving Pod */
 };
-enum { FEATURES = FEATURE_BALANCE + 1 };
+enum { FEATURES = FEATURE_SERVING_YIELD + 1 };
 
 #define CAPABILITY(feature) (UINT32_C(1) << (feature))
 #define CAPABILITIES_ALL (CAPABILITY(FEATURES) - 1)

@@ -690,7 +690,7 @@ static void ask(struct bgp_question *q, const struct decide_world *w,
         q->endpoints.nodes = fittest_nodes(q, s->sharing, a);
     if (!q->endpoints.any_ready || !decide_yields(w, s))
         return;
-    q->endpoints.nodes = q->endpoints.ready;
+    q->endpoints.nodes = q->endpoints.takers;
     if (!others_of(q, -1).any) /* no node with ready endpoints may announce */
         q->endpoints.nodes = q->serving;
 }

@@ -26,10 +26,17 @@ static bool is_ending(const struct decide_world *w, const struct endpoint *e)
             (decide_is_active(w, FEATURE_ADAPTIVE_YIELD) || decide_l2_rules(w) == L2_RULES_PLAIN));
 }
 
-static void sum_slice(struct endpoint_sum *sum, const struct decide_world *w,
-                      const struct object *service, const struct endpoint_slice *slice,
-                      enum endpoint_need need, bool by_node)
+/* The nodes with a Pod that passes its probe. */
+struct serving {
+    struct bitset staying, ending;
+};
+
+static void sum_slice(struct endpoint_sum *sum, struct serving *serving,
+                      const struct decide_world *w, const struct decide_service *s,
+                      const struct endpoint_slice *slice, enum endpoint_need need)
 {
+    const bool by_node = decide_is_local(s);
+
     for (size_t i = 0; i < slice->endpoint_count; i++) {
         const struct endpoint *e = &slice->endpoints[i];
         int node;
@@ -44,9 +51,13 @@ static void sum_slice(struct endpoint_sum *sum, const struct decide_world *w,
         node = snapshot_node_index(w->cfg, e->node);
         if (node < 0)
             continue; /* an endpoint without a known node is not local to any */
-        if (decide_is_unready(&w->nodes[node], service))
+        if (decide_is_unready(&w->nodes[node], s->service))
             continue;
         bitset_add(&sum->nodes, (size_t)node);
+        if (endpoint_is_healthy(e))
+            bitset_add(&serving->staying, (size_t)node);
+        else if (endpoint_is_serving(e) && endpoint_is_terminating(e))
+            bitset_add(&serving->ending, (size_t)node);
         if (is_ending(w, e))
             continue;
         bitset_add(&sum->ready, (size_t)node);
@@ -54,16 +65,34 @@ static void sum_slice(struct endpoint_sum *sum, const struct decide_world *w,
     }
 }
 
+/* With publishNotReadyAddresses, a ready endpoint need not serve. A Pod that still serves yields
+ * only to one that serves too. */
+static struct bitset takers_of(const struct endpoint_sum *sum, const struct serving *serving,
+                               const struct decide_world *w)
+{
+    const struct bitset *ending = &serving->ending;
+
+    for (size_t i = bitset_next(ending, 0); i < w->cfg->nodes.count;
+         i = bitset_next(ending, i + 1)) {
+        if (!bitset_has(&serving->staying, i) && decide_is_active(w, FEATURE_SERVING_YIELD))
+            return bitset_is_empty(&serving->staying) ? *ending : serving->staying;
+    }
+    return sum->ready;
+}
+
 void decide_endpoints(struct endpoint_sum *ret, const struct decide_world *w,
                       const struct decide_service *s, enum endpoint_need need, struct arena *a)
 {
     struct endpoint_sum sum = {.nodes = bitset_new(a, w->cfg->nodes.count),
                                .ready = bitset_new(a, w->cfg->nodes.count)};
+    struct serving serving = {bitset_new(a, w->cfg->nodes.count),
+                              bitset_new(a, w->cfg->nodes.count)};
 
     for (size_t i = 0; i < s->slices.count; i++) {
         sum.total += s->slices.items[i]->slice.endpoint_count;
-        sum_slice(&sum, w, s->service, &s->slices.items[i]->slice, need, decide_is_local(s));
+        sum_slice(&sum, &serving, w, s, &s->slices.items[i]->slice, need);
     }
+    sum.takers = takers_of(&sum, &serving, w);
     *ret = sum;
 }
 

@@ -9,9 +9,10 @@ struct endpoint_sum {
     size_t total; /* endpoints listed */
     bool any;     /* an endpoint counts, on whatever node */
     /* With policy Local only: */
-    struct bitset nodes; /* nodes with an endpoint that counts */
-    struct bitset ready; /* nodes with one that is ready and not terminating */
-    bool any_ready;      /* `ready` is not empty */
+    struct bitset nodes;  /* nodes with an endpoint that counts */
+    struct bitset ready;  /* nodes with one that is ready and not terminating */
+    bool any_ready;       /* `ready` is not empty */
+    struct bitset takers; /* if so, those to which the others yield */
 };
 
 /* As in MetalLB, BGP requires that an endpoint has an address; layer 2 does not. */

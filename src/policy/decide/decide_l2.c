@@ -38,7 +38,7 @@ static struct l2_verdict run_round(const struct l2_question *q, struct l2_verdic
 
 static const struct bitset *endpoint_nodes(const struct l2_question *q, const struct l2_verdict *v)
 {
-    return v->has_yielded ? &q->endpoints.ready : &q->endpoints.nodes;
+    return v->has_yielded ? &q->endpoints.takers : &q->endpoints.nodes;
 }
 
 /* Returns L2_OK for a candidate. The order of the tests decides only which reason is reported. */
@@ -536,7 +536,7 @@ static enum l2_fitness fitness_of(const struct l2_question *q, const struct l2_v
         return c.reason == L2_NO_LOCAL_ENDPOINT ? L2_WITHOUT_ENDPOINT : L2_BARRED;
     if (q->w->nodes[node].is_returning && !v->has_returning)
         return L2_RETURNING;
-    if (c.reason == L2_UNREACHABLE || (v->has_yielded && !bitset_has(&q->endpoints.ready, node)))
+    if (c.reason == L2_UNREACHABLE || (v->has_yielded && !bitset_has(&q->endpoints.takers, node)))
         return L2_LAST_RESORT;
     return l2_equally_fit(&c, &v->candidates[0]) ? L2_FIT : L2_LAST_RESORT;
 }

@@ -66,7 +66,7 @@ static void connect_members(struct member *all, size_t count, struct arena *a)
 static const struct bitset *takers_of(const struct decide_world *w, const struct decide_service *s,
                                       const struct endpoint_sum *e)
 {
-    return e->any_ready && decide_yields(w, s) ? &e->ready : &e->nodes;
+    return e->any_ready && decide_yields(w, s) ? &e->takers : &e->nodes;
 }
 
 /* Each of the oldest Services outweighs all younger ones. The others count equally. */

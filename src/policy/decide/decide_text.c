@@ -268,14 +268,19 @@ static void add_advice(struct text *t, enum decide_step l)
     text_printf(t, "; %s", decide_step_advice(l));
 }
 
-/* True if the node's endpoints are serving but terminating, while other nodes have ready ones. */
-static bool has_yielded(const struct decide_world *w, const struct decide_service *s, size_t node)
+/* Why the node yields although it has an endpoint that counts; NULL if it has none. */
+static const char *why_yielded(const struct decide_world *w, const struct decide_service *s,
+                               size_t node)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     struct endpoint_sum sum;
 
     decide_endpoints(&sum, w, s, ENDPOINT_ANY, a);
-    return bitset_has(&sum.nodes, node);
+    if (!bitset_has(&sum.nodes, node))
+        return NULL;
+    return bitset_has(&sum.ready, node) || !bitset_meets(&sum.takers, &sum.ready)
+               ? "its endpoints terminate or do not serve yet, and other nodes have serving ones"
+               : "its endpoints terminate, and other nodes have ready ones";
 }
 
 /* Reasons about the node or its endpoints have the same text for both protocols. */
@@ -289,11 +294,9 @@ static void add_node_sentence(struct text *t, const struct decide_world *w,
                     node_name(w, node));
         return;
     }
-    if (l == STEP_NO_LOCAL_ENDPOINT && has_yielded(w, s, node)) {
-        text_printf(t,
-                    "node %s yields, because its endpoints terminate, and other nodes have ready "
-                    "ones (annotation " ANNOTATION_YIELD ")",
-                    node_name(w, node));
+    if (l == STEP_NO_LOCAL_ENDPOINT && why_yielded(w, s, node) != NULL) {
+        text_printf(t, "node %s yields, because %s (annotation " ANNOTATION_YIELD ")",
+                    node_name(w, node), why_yielded(w, s, node));
         return;
     }
 

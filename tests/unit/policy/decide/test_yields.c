@@ -59,36 +59,44 @@ static void check(struct fixture *f, const struct row *row, const char *protocol
         fail_msg("%s, %s: %s instead of %s", row->name, protocol, text_str(&found), row->want);
 }
 
+static void set_up(struct fixture *f, const struct row *row)
+{
+    fixture_init(f, "a b c");
+    fixture_l2(f, "lan", NULL);
+    fixture_bgp(f, "routes", NULL);
+    set_speakers(f, row);
+}
+
+static void check_both(struct fixture *f, const struct row *row)
+{
+    const struct service_spec spec = {
+        .annotations = row->annotation, .policy = row->policy, .endpoints = row->endpoints};
+    const struct decide_service s = fixture_service(f, &spec);
+    struct bitset l2_may = bitset_new(f->arena, f->cfg.nodes.count);
+    struct bitset bgp_may = bitset_new(f->arena, f->cfg.nodes.count);
+    struct l2_verdict l2;
+    struct bgp_verdict bgp;
+
+    decide_l2(&f->world, &s, f->arena, &l2);
+    for (size_t k = 0; k < l2.eligible_count; k++)
+        bitset_add(&l2_may, l2.candidates[k].node);
+    decide_bgp(&f->world, &s, f->arena, &bgp);
+    for (size_t k = 0; k < f->cfg.nodes.count; k++) {
+        if (bgp.nodes[k].reason == BGP_OK)
+            bitset_add(&bgp_may, k);
+    }
+    check(f, row, "Layer 2", &l2_may);
+    check(f, row, "BGP", &bgp_may);
+}
+
 static void test_who_may_announce(void **state)
 {
     (void)state;
     for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
         CLEANUP(fixture_done) struct fixture f;
-        const struct row *row = &rows[i];
-        const struct service_spec spec = {
-            .annotations = row->annotation, .policy = row->policy, .endpoints = row->endpoints};
-        struct bitset l2_may, bgp_may;
-        struct decide_service s;
-        struct l2_verdict l2;
-        struct bgp_verdict bgp;
 
-        fixture_init(&f, "a b c");
-        fixture_l2(&f, "lan", NULL);
-        fixture_bgp(&f, "routes", NULL);
-        set_speakers(&f, row);
-        s = fixture_service(&f, &spec);
-        l2_may = bitset_new(f.arena, f.cfg.nodes.count);
-        bgp_may = bitset_new(f.arena, f.cfg.nodes.count);
-        decide_l2(&f.world, &s, f.arena, &l2);
-        for (size_t k = 0; k < l2.eligible_count; k++)
-            bitset_add(&l2_may, l2.candidates[k].node);
-        decide_bgp(&f.world, &s, f.arena, &bgp);
-        for (size_t k = 0; k < f.cfg.nodes.count; k++) {
-            if (bgp.nodes[k].reason == BGP_OK)
-                bitset_add(&bgp_may, k);
-        }
-        check(&f, row, "Layer 2", &l2_may);
-        check(&f, row, "BGP", &bgp_may);
+        set_up(&f, &rows[i]);
+        check_both(&f, &rows[i]);
     }
 }
 
@@ -109,7 +117,7 @@ static void test_the_default_follows_forwarding(void **state)
         {"a/s b/r", EARLY, forwarding, false, "TCP"},
         {"a/s b/r", "", earlier, false, "TCP"},
         {"a/xt b/x", "", 0, false, "TCP"},
-        {"a/at b/x", EARLY, forwarding, false, "TCP"},
+        {"a/at b/r", EARLY, forwarding, false, "TCP"},
         {"a/xt b/x", EARLY, earlier, true, "TCP"},
         {"a/xt b/xt", "", 0, true, "TCP"},
         {"a/xt b/n", "", 0, true, "TCP"},
@@ -150,6 +158,37 @@ static void test_the_default_follows_forwarding(void **state)
     }
 }
 
+static void test_a_serving_pod_yields_only_to_a_serving_pod(void **state)
+{
+    static const struct row cases[] = {
+        {"the replacement starts", "a/rt b/x", .want = "a"},
+        {"it is ready", "a/rt b/r", .want = "b"},
+        {"a third Pod serves", "a/rt b/x c/r", .want = "c"},
+        {"the old Pod has stopped serving", "a/xt b/x", .want = "b"},
+        {"no Pod terminates", "a/r b/x", .want = "a,b"},
+        {"the old Pod's node has no speaker", "a/rt b/x", .down = "a", .want = "b"},
+        {"a late yield", "a/rt b/x", LATE, .want = "a,b"},
+        {"an earlier release takes part", "a/rt b/x", .new_speakers = "a b", .want = "b"},
+    };
+
+    (void)state;
+    for (struct row const *c = cases; c < cases + ARRAY_SIZE(cases); c++) {
+        CLEANUP(fixture_done) struct fixture f;
+        struct row row = *c;
+
+        row.policy = "Local";
+        row.annotation = c->annotation != NULL ? c->annotation : "";
+        row.down = c->down != NULL ? c->down : "";
+        row.new_speakers = c->new_speakers != NULL ? c->new_speakers : "a b c";
+        set_up(&f, &row);
+        for (size_t k = 0; k < f.cfg.nodes.count; k++)
+            f.nodes[k].capabilities =
+                CAPABILITIES_ALL &
+                ~(f.nodes[k].capabilities == 0 ? CAPABILITY(FEATURE_SERVING_YIELD) : 0);
+        check_both(&f, &row);
+    }
+}
+
 static void test_the_reason_names_the_annotation(void **state)
 {
     CLEANUP(fixture_done) struct fixture f;
@@ -173,6 +212,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_who_may_announce),
         cmocka_unit_test(test_the_default_follows_forwarding),
+        cmocka_unit_test(test_a_serving_pod_yields_only_to_a_serving_pod),
         cmocka_unit_test(test_the_reason_names_the_annotation),
     };
 
