@@ -28,6 +28,7 @@ class Case:
         self.other = next(n for n in NODES if n != self.first) if has_other else None
         self.counts = ready is not False or serving is True
         self.stays = ready is not False and not terminating
+        self.still_serves = terminating and (ready is not False if serving is None else serving)
         # Kubernetes never writes a serving endpoint that is neither ready nor terminating, and kube-proxy does not use one.
         self.is_proxied = ready is not False or terminating
 
@@ -45,7 +46,7 @@ class Case:
         def reaches_the_pod():
             with contextlib.suppress(OSError):
                 return wires.connect(self.ip, timeout=0.5)[1].getsockname()[0] == "::ffff:" + wires.pods[node][0]
-        yields = is_early and self.other and not self.stays
+        yields = is_early and self.other and not self.stays and not self.still_serves  # the other Pod does not serve
         node = self.first if self.counts and not yields else self.other
         if node and (node == self.other or self.is_proxied):
             until(reaches_the_pod, PATIENCE, f"the Pod on {node} for {vars(self)}")
