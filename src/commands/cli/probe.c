@@ -8,6 +8,7 @@
 #include "cli/probe_modes.h"
 #include "net/loop.h"
 #include "probe/diagnosis.h"
+#include "probe/own_station.h"
 
 #include <errno.h>
 #include <jansson.h>
@@ -150,6 +151,8 @@ static int probe_all(struct probing *p, struct err *err)
     r = ask(p, prober, interfaces, routes, err);
     if (r >= 0 && event_base_dispatch(p->base) < 0)
         r = err_set(err, -EIO, "the event loop failed");
+    for (size_t i = 0; r >= 0 && i < p->count; i++)
+        own_station_add(&p->targets[i].result, &p->targets[i].path, interfaces);
     interfaces_free(interfaces);
     return r;
 }

@@ -4,6 +4,7 @@
 
 #include "model/problem.h"
 #include "monitor/monitor_int.h"
+#include "probe/own_station.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -299,15 +300,19 @@ static bool ask_port(struct asking *asking, struct probe_question q)
     return prober_ask(asking->monitor->tools.prober, &asking->path, &q, on_end, asking) >= 0;
 }
 
-static void on_end(void *arg, const struct probe_fsm *f)
+static void on_end(void *arg, const struct probe_fsm *heard)
 {
     struct asking *asking = arg;
     struct monitor *m = asking->monitor;
     const struct watched *w = asking->watched;
+    struct probe_fsm result = *heard;
+    const struct probe_fsm *f = &result;
     struct observation o = {.probe = f};
     struct probe_question next = f->question;
     enum cause cause;
 
+    if (asking->port == 0)
+        own_station_add(&result, &asking->path, m->tools.interfaces);
     if (ip_eq(f->question.via, w->ip))
         m->options.identify(m->options.arg, w->announcer, &o);
     if (asking->port == 0)
