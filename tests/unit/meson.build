@@ -344,6 +344,7 @@ foreach name, deps : {
   'probe/probe_wire': [probe],
   'probe/schedule': [probe],
   'trace/capture_fsm': [trace],
+  'trace/grace_fsm': [trace],
   'trace/hop_test': [fake_hosts, trace],
   'trace/path_verdict': [trace],
   'trace/retest_fsm': [trace],

@@ -44,6 +44,11 @@ bool endpoint_is_starting(const struct endpoint *e)
     return endpoint_is_staying(e) && !endpoint_is_serving(e);
 }
 
+bool endpoint_is_only_published(const struct endpoint *e)
+{
+    return endpoint_is_ready(e) && !endpoint_is_healthy(e);
+}
+
 enum endpoint_rule endpoint_rule_of(const struct endpoint *e)
 {
     if (endpoint_is_ready(e))

@@ -37,6 +37,11 @@ bool endpoint_is_staying(const struct endpoint *e);
 bool endpoint_is_healthy(const struct endpoint *e);
 /* Staying, but not serving yet. It gets connections, and may well refuse them. */
 bool endpoint_is_starting(const struct endpoint *e);
+/* Ready, but not healthy: it gets new connections only because it is published. */
+bool endpoint_is_only_published(const struct endpoint *e);
+
+/* So long may such an endpoint refuse connections. It is a Deployment's default deadline, too. */
+enum { ENDPOINT_START_S = 600 };
 
 /* Why an endpoint counts or not. */
 enum endpoint_rule {

@@ -12,7 +12,7 @@ static const char *const names[CAUSES] = {
     [CAUSE_REFUSED] = "refused",           [CAUSE_REJECTED] = "rejected",
     [CAUSE_SECOND_NODE] = "second-node",   [CAUSE_GOSSIP] = "gossip",
     [CAUSE_STRANGER] = "other-host",       [CAUSE_HELD] = "held",
-    [CAUSE_DEGRADED] = "degraded",
+    [CAUSE_DEGRADED] = "degraded",         [CAUSE_STARTING] = "starting",
 };
 
 enum outcome cause_outcome(enum cause cause)

@@ -23,6 +23,7 @@ enum cause {
     CAUSE_RETURNED,       /* a router or proxy sends the probe back */
     CAUSE_UNIDENTIFIED,   /* a second host answers, which may be a router with proxy ARP */
     CAUSE_NEVER_ANSWERED, /* the port is silent or rejected, as by a policy for clients only */
+    CAUSE_STARTING,       /* refused, which a Pod that has only just been published explains */
 
     CAUSE_ACCEPTED,
     CAUSE_RESOLVED, /* by ARP or NDP; there is no port to probe */

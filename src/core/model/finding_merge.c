@@ -28,11 +28,15 @@ static const struct problem *joined(const struct problem *probe, const struct pr
 struct finding finding_merge(const struct finding *probe, const struct finding *hops,
                              struct arena *a)
 {
-    bool probe_fails = cause_outcome(probe->cause) == OUTCOME_FAILS;
+    /* The hop test has found that no starting Pod is behind the refusal. */
+    const enum cause cause =
+        probe->cause == CAUSE_STARTING && hops->cause == CAUSE_REFUSED ? hops->cause : probe->cause;
+    bool probe_fails = cause_outcome(cause) == OUTCOME_FAILS;
     bool is_other_port = hops->port != 0 && hops->port != probe->port;
     struct finding f = *hops;
 
-    if (*hops->text == '\0' || (probe_fails && (!is_about_port(probe->cause) || is_other_port)))
+    if (*hops->text == '\0' ||
+        (cause_outcome(probe->cause) == OUTCOME_FAILS && (!is_about_port(cause) || is_other_port)))
         return *probe;
     if (hops->cause == CAUSE_NOT_PROBED && (!is_about_port(probe->cause) || is_other_port))
         return *probe;
@@ -43,7 +47,7 @@ struct finding finding_merge(const struct finding *probe, const struct finding *
         f.problem = NULL;
     } else if (hops->cause == CAUSE_NOT_PROBED ||
                (probe_fails && (hops->cause == CAUSE_SILENT || hops->cause == CAUSE_REFUSED))) {
-        f.cause = probe->cause;
+        f.cause = cause;
         f.port = probe->port;
         if (probe->problem != NULL)
             f.text = arena_printf(a, "%s %s", probe->problem->cause, hops->text);

@@ -24,8 +24,7 @@ static uint32_t keeping_asker(const struct announcer *a, const struct announced 
     return decide_announcer_hash(peer);
 }
 
-/* A node gets no answer for an address that it announces itself. Pods that are published before
- * they serve may refuse connections, so the ports are not probed meanwhile. */
+/* A node gets no answer for an address that it announces itself. */
 static struct monitor_wish wish_of(const struct announcer *a, const struct announced *s,
                                    const struct node_verdict *verdict,
                                    uint16_t ports[DECIDE_PORTS_MAX])
@@ -38,9 +37,7 @@ static struct monitor_wish wish_of(const struct announcer *a, const struct annou
         .ips = verdict->ips,
         .ip_count = verdict->ip_count,
         .ports = ports,
-        .port_count = endpoint_find(verdict->service.slices, endpoint_is_starting) == NULL
-                          ? decide_asked_ports(ports, &verdict->service.service->service)
-                          : 0,
+        .port_count = decide_asked_ports(ports, &verdict->service.service->service),
         .is_routed = verdict->askers.is_routed,
         .keeps_source = decide_is_local(&verdict->service),
         .announcer = keeper != 0 ? keeper : verdict->askers.announcer,
@@ -48,6 +45,8 @@ static struct monitor_wish wish_of(const struct announcer *a, const struct annou
         .complaints = verdict->l2.eligible_count < 2 || verdict->askers.is_steered ? COMPLAIN_NEVER
                       : moves_by_port(verdict) ? COMPLAIN_OF_PORTS
                                                : COMPLAIN_OF_LINK,
+        .slices = verdict->service.slices,
+        .has_affinity = str_eq(verdict->service.service->service.session_affinity, "ClientIP"),
     };
 }
 

@@ -216,6 +216,8 @@ static enum cause note_result(struct asking *asking, struct observation *o)
     if (may_be_unused && w->used != 0)
         return CAUSE_NOT_PROBED;
     cause = diagnose_with_memory(asking, o);
+    if (cause == CAUSE_REFUSED && grace_is_running(w->grace, mono_now()))
+        cause = CAUSE_STARTING; /* a hop test finds out who has refused */
     if (has_lost_syn(f) && cause != CAUSE_NOT_PROBED && !cause_is_conflict(cause))
         asking->lossy_port = f->question.port;
     if (o->announcer_hash != 0)
@@ -407,6 +409,7 @@ static void forget(struct monitor *m, struct watched *w)
         m->options.changed(m->options.arg, w->holder, &change);
     free(w->text);
     json_decref(w->problem);
+    free(w->grace);
     free(w);
 }
 
@@ -425,17 +428,28 @@ static struct watched *find(struct watched *first, struct ip ip, const struct mo
     return first;
 }
 
+/* Returns true if the last result may be out of date. */
+static bool update_grace(struct watched *w, const struct monitor_wish *wish, struct mono now)
+{
+    const struct grace_endpoints endpoints = {wish->slices, wish->keeps_source, wish->has_affinity};
+
+    return w->port_count > 0 && grace_update(&w->grace, &endpoints, now) &&
+           (w->scheduled.cause == CAUSE_STARTING) != grace_is_running(w->grace, now) &&
+           (w->scheduled.cause == CAUSE_STARTING || w->scheduled.cause == CAUSE_REFUSED);
+}
+
 static void update(struct monitor *m, struct watched *w, const struct monitor_wish *wish,
                    struct mono now)
 {
     const struct schedule_place at = {wish->announcer, monitor_subnet_of(m, w->ip)};
+    const bool is_outdated = update_grace(w, wish, now);
 
     w->is_seen = true;
     w->answered = w->keeps_source == wish->keeps_source ? w->answered : 0;
     w->keeps_source = wish->keeps_source;
     w->is_steady = wish->is_steady;
     w->complaints = (uint8_t)wish->complaints;
-    if (w->scheduled.group != NULL && w->announcer == wish->announcer &&
+    if (w->scheduled.group != NULL && !is_outdated && w->announcer == wish->announcer &&
         w->is_routed == wish->is_routed &&
         (at.subnet.len == 0 || schedule_is_in(&w->scheduled, at.subnet)))
         return;
@@ -501,6 +515,7 @@ struct watched *watched_free(struct watched *first)
         first = w->next;
         free(w->text);
         json_decref(w->problem);
+        free(w->grace);
         free(w);
     }
     return NULL;

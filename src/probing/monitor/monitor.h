@@ -118,6 +118,8 @@ struct monitor_wish {
     uint32_t announcer; /* hash of the announcing node; changes when the address moves */
     bool is_steady;     /* another node than `announcer` may have kept the address */
     enum monitor_complaints complaints;
+    struct object_list slices; /* their unready Pods may refuse connections: trace/grace_fsm.h */
+    bool has_affinity;         /* sessionAffinity */
 };
 
 /* `of` is in the holder's record, NULL at first. Costs little when nothing has changed. */

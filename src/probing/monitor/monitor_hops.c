@@ -187,6 +187,13 @@ static bool do_probes_fail(const void *subject)
     return cause_outcome(w->scheduled.cause) == OUTCOME_FAILS;
 }
 
+static const struct grace *grace_of(const void *subject)
+{
+    const struct watched *w = subject;
+
+    return w->grace;
+}
+
 static void on_changed(void *arg, void *subject)
 {
     monitor_report(arg, subject, NULL);
@@ -290,6 +297,7 @@ struct tracer *monitor_new_tracer(struct monitor *m)
         .interval_ns = m->options.interval_ns,
         .prepare = prepare,
         .do_probes_fail = do_probes_fail,
+        .grace_of = grace_of,
         .changed = on_changed,
         .arg = m,
     });

@@ -20,6 +20,7 @@ struct watched {
     uint64_t answered;     /* the ports that have ever accepted or refused a probe, by index */
     uint64_t used;         /* those that have ever accepted one */
     struct traced *traced; /* NULL until a probe is lost; the tracer owns it */
+    struct grace *grace;   /* owned */
     uint32_t announcer;
     uint32_t last_hop; /* hash of the node that answered last, or of the next hop probed last */
     uint32_t took_us, since_s;

@@ -79,7 +79,8 @@ static void find_watched(void *arg, struct watched *w)
         r->found = w;
 }
 
-/* A port that has never accepted a probe may be unused. */
+/* A port that has never accepted a probe may be unused. The answer does not tell silence from the
+ * refusal of a Pod that is starting. */
 static void on_result(struct monitor *m, const struct reachability_message *message)
 {
     const enum reachability_answer answer = message->answers[TARGET_STANDBY];
@@ -90,7 +91,8 @@ static void on_result(struct monitor *m, const struct reachability_message *mess
     w = r.found;
     if (w == NULL)
         return;
-    if (answer != ANSWER_NO || (w->used >> w->own_share.port & 1) == 0) {
+    if (answer != ANSWER_NO || (w->used >> w->own_share.port & 1) == 0 ||
+        grace_on_node(w->grace, m->options.node, mono_now()) != GRACE_NONE) {
         w->own_share.port = (uint8_t)((w->own_share.port + 1) % w->port_count);
         set_failures(m, w, 0);
     } else if (w->own_share.failures < SCHEDULE_FAILURES) {

@@ -2,7 +2,7 @@
 /*
  *   event                                  counts  next probe
  *   added, or it has moved                         after 1 s
- *   it answers                             yes     after the interval
+ *   it answers, or a starting Pod refuses  yes     after the interval
  *   it fails, or has never answered        no      after 5 s
  *   the same for the third time in a row   yes     after 5 s, later after the interval
  *   it still has never answered            yes     after the interval; another port that fails
@@ -391,7 +391,7 @@ bool schedule_end(struct schedule *s, struct scheduled *a, enum cause cause, str
         a->failures += !was_known;
         counts = a->failures == SCHEDULE_FAILURES;
     } else if (cause_outcome(cause) == OUTCOME_ANSWERS || cause == CAUSE_ONLY_ROUTER ||
-               is_as_ever || a->returns == SCHEDULE_RETURNS) {
+               cause == CAUSE_STARTING || is_as_ever || a->returns == SCHEDULE_RETURNS) {
         a->failures = 0;
         counts = true;
     } else {

@@ -76,6 +76,7 @@ static void on_probe(void *arg, const struct probe_fsm *f)
         w->tally->returned++;
     } else {
         w->tally->failed++;
+        w->tally->refused += f->result == PROBE_RESET;
     }
 }
 

@@ -102,6 +102,8 @@ static void count_unseen(struct counted *c, const struct path_evidence *e)
     c->is_unplaced |= e->node_count == 0 || e->has_more_nodes || seen < all_probes(e).passed;
     if (c->is_unplaced && (seen == 0 || has_dsr))
         c->lost = 0;
+    if (c->is_unplaced && e->may_refuse)
+        c->lost = minus(c->lost, e->front.refused);
     c->failed = c->lost;
 }
 
@@ -186,11 +188,13 @@ static struct broken_hop find_broken(const struct path_evidence *e, const struct
     return hop;
 }
 
-/* Would a client fail there too? With the policy Cluster, the Pod sees the same source IP. */
+/* Would a client fail there too? With the policy Cluster, the Pod sees the same source IP. A node's
+ * refusal is left to the routine probes, unless they excuse it. */
 static bool is_independent_of_source(const struct path_evidence *e, const struct broken_hop *hop)
 {
     return hop->node != NULL && ((hop->fate == FATE_UNTRANSLATED && !path_is_balanced(e)) ||
                                  hop->fate == FATE_ENDPOINT_REFUSED ||
+                                 (hop->fate == FATE_NODE_REFUSED && e->may_refuse) ||
                                  (hop->fate == FATE_ENDPOINT_SILENT && !e->target.keeps_source));
 }
 
@@ -214,13 +218,14 @@ static size_t add_node_edges(struct path_edge *edges, const struct path_evidence
                                           .node = n->name,
                                           .tried = arrived + lost,
                                           .passed = arrived - f[FATE_REPLY_LOST] - f[FATE_STALLED]};
-    if (arrived == 0)
+    if (arrived == 0 && e->excused == 0)
         return len;
-    edges[len++] = (struct path_edge){.hop = HOP_PROXY,
-                                      .node = n->name,
-                                      .tried = arrived,
-                                      .passed = arrived - f[FATE_DROPPED] - routed_away -
-                                                f[FATE_NODE_REFUSED] - f[FATE_REPLY_DROPPED]};
+    if (arrived > 0)
+        edges[len++] = (struct path_edge){.hop = HOP_PROXY,
+                                          .node = n->name,
+                                          .tried = arrived,
+                                          .passed = arrived - f[FATE_DROPPED] - routed_away -
+                                                    f[FATE_NODE_REFUSED] - f[FATE_REPLY_DROPPED]};
     for (size_t i = 0; i < n->summary.endpoint_count && i < EDGES_ENDPOINT / e->node_count; i++) {
         const struct endpoint_tally *t = &n->summary.endpoints[i];
 
@@ -310,7 +315,8 @@ static const struct counted *choose(enum cause *ret, const struct path_evidence 
 
     if (is_cut && hop.node == NULL)
         probes->passed = 0; /* the router may only refuse to send packets back to the nodes */
-    if (probes_fail && (probes->passed > 0 || is_independent_of_source(e, &hop) ||
+    /* A refusal by a Pod shows as well as a success that the probes are not blocked. */
+    if (probes_fail && (probes->passed + e->excused > 0 || is_independent_of_source(e, &hop) ||
                         (clients_fail && find_broken(e, clients).fate == hop.fate))) {
         *ret = clients->passed > 0 ? CAUSE_DEGRADED : failure_of(e, probes);
         return probes;
@@ -361,7 +367,7 @@ static void judge_gateway(struct finding *f, const struct path_evidence *e,
 
     if (f->cause != CAUSE_ACCEPTED || f->clients_served + f->clients_waiting > 0 ||
         g->control.passed == 0 || g->service.passed + g->service.returned > 0 ||
-        g->service.failed < FAILURES_MIN)
+        g->service.failed < FAILURES_MIN || (e->may_refuse && g->service.refused > 0))
         return;
     edge = arena_calloc(a, 1, sizeof(*edge));
     *edge = (struct path_edge){
@@ -390,6 +396,27 @@ static void judge_own_share(struct finding *f, const struct path_evidence *e, st
         f->problem = PROBLEM(a, PASSED_ON, e->nodes[0].name, e->targets[i].name);
         f->text = f->problem->text;
     }
+}
+
+/* The edges show which endpoints have refused. */
+static void judge_starting(struct path_verdict *v, const struct path_evidence *e,
+                           const struct counted *probes, struct arena *a)
+{
+    struct finding *f = &v->finding;
+    const unsigned refused = e->excused > 0 ? e->excused : e->front.refused;
+
+    if (cause_outcome(f->cause) == OUTCOME_FAILS || refused == 0 ||
+        (e->excused == 0 && (!e->may_refuse || probes->failed > 0)))
+        return;
+    v->is_seen_by_probes = false;
+    f->cause = CAUSE_STARTING;
+    f->passed = probes->passed;
+    f->tried = f->passed + refused;
+    f->problem =
+        PROBLEM(a, PORT_REFUSES, ip_format(f->ip).s, arena_printf(a, "%u", e->target.ports[0]));
+    f->text = arena_printf(a, "%u of %u connections to %s were refused while a Pod is not ready",
+                           refused, f->tried, ip_format(f->ip).s);
+    add_edges(f, e, probes, a);
 }
 
 struct path_verdict path_judge(const struct path_evidence *e, struct arena *a)
@@ -425,5 +452,6 @@ struct path_verdict path_judge(const struct path_evidence *e, struct arena *a)
     for (size_t i = 0; i < PATH_GATEWAYS; i++)
         judge_gateway(&v.finding, e, &e->gateways[i], a);
     judge_own_share(&v.finding, e, a);
+    judge_starting(&v, e, &probes, a);
     return v;
 }

@@ -16,6 +16,7 @@ enum { PATH_TARGETS_MAX = 16 }; /* likewise, of the nodes that a Service is bala
 /* Probes as their sender counts them. Those that came back to it are only in `returned`. */
 struct probe_tally {
     unsigned passed, failed, returned;
+    unsigned refused; /* of those that failed */
 };
 
 struct node_evidence {
@@ -55,6 +56,9 @@ struct path_evidence {
     bool has_more_nodes;
     bool is_restricted; /* loadBalancerSourceRanges may drop some clients on purpose */
     bool was_degraded;  /* at the previous test */
+    /* From trace/path_excuse.h. */
+    bool may_refuse;  /* a Pod is starting */
+    unsigned excused; /* connections that such Pods have refused */
 };
 
 /* Whether FATE_UNTRANSLATED means that the node has passed the connection to another one. */
@@ -70,6 +74,7 @@ struct path_verdict {
      *   CAUSE_DEGRADED               some pass, and some fail
      *   CAUSE_SILENT, CAUSE_REFUSED  all fail in a way that affects clients
      *   CAUSE_NEVER_ANSWERED         probes fail, but the connections of clients pass
+     *   CAUSE_STARTING               only Pods that are starting refuse connections
      *   CAUSE_NOT_PROBED             no conclusion; a text says where the probes were lost
      */
     struct finding finding;

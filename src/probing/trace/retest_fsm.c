@@ -14,8 +14,9 @@
 #define CONFIRM_NS (5 * NS_PER_SEC)
 
 enum { INCONCLUSIVE_MAX = 3 };
-enum { REPEATS_MAX = 2 }; /* doublings: 4 intervals */
-enum { BACKOFF_MAX = 6 }; /* doublings: 63 intervals */
+enum { REPEATS_MAX = 2 };      /* doublings: 4 intervals */
+enum { BACKOFF_MAX = 6 };      /* doublings: 63 intervals */
+enum { STARTING_BACKOFF = 2 }; /* doublings: 3 intervals */
 
 void retest_hint(struct retest *r, enum retest_hint hint, struct mono now)
 {
@@ -69,6 +70,9 @@ bool retest_end(struct retest *r, const struct path_verdict *v, const struct ret
         r->due = mono_add(c->now, CONFIRM_NS);
         return false;
     }
+    /* Those refusals may soon count, so the pause stays short. */
+    if (v->finding.cause == CAUSE_STARTING && r->false_alarms > STARTING_BACKOFF)
+        r->false_alarms = STARTING_BACKOFF;
     if (replaces && !fails && !v->is_seen_by_probes) {
         back_off(r, c);
         return false;

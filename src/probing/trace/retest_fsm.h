@@ -10,7 +10,7 @@ enum retest_hint {
     HINT_PASSED, /* at the first attempt */
     HINT_DOUBT,  /* a SYN was lost or refused */
     HINT_FAILED, /* the same in two rounds in a row */
-    HINT_MOVED,  /* another node announces the IP now */
+    HINT_MOVED,  /* another node announces the IP now, or a Pod has started */
 };
 
 /* Zeroed at first. */

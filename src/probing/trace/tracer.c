@@ -5,6 +5,7 @@
 #include "base/random.h"
 #include "base/text.h"
 #include "base/timer.h"
+#include "trace/path_excuse.h"
 
 #include <stdlib.h>
 #include <sys/queue.h>
@@ -123,11 +124,15 @@ static void stop(struct trace_query *q)
     q->tracer->query_count--;
 }
 
-static void on_done(void *arg, const struct path_evidence *e)
+static void on_done(void *arg, const struct path_evidence *seen)
 {
     struct trace_query *q = arg;
     struct tracer *t = q->tracer;
+    CLEANUP(xfreep) struct path_evidence *e = xmalloc(sizeof(*e));
 
+    *e = *seen;
+    if (q->traced != NULL)
+        path_excuse(e, t->options.grace_of(q->traced->subject), mono_now());
     q->result = path_judge(e, q->arena).finding;
     if (q->traced != NULL)
         take_result(q->traced, e, q != t->background);

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "trace/captures.h"
+#include "trace/grace_fsm.h"
 #include "trace/hop_test.h"
 #include "trace/retest_fsm.h"
 
@@ -22,6 +23,7 @@ struct tracer_options {
     /* Sets `evidence`, `path` and `next_hops` for a port, or for all ports if it is 0. */
     void (*prepare)(void *arg, void *subject, uint16_t port, struct hop_test_options *test);
     bool (*do_probes_fail)(const void *subject);
+    const struct grace *(*grace_of)(const void *subject); /* may return NULL */
     void (*changed)(void *arg, void *subject); /* traced_finding has changed after a test */
     void *arg;
 };

@@ -32,6 +32,7 @@ struct fixture {
     struct ip router;
     struct link_hosts link;
     uint16_t second_port; /* 0: none */
+    struct object_list slices;
     unsigned changes;
     struct text told, shown;
 };
@@ -160,7 +161,8 @@ static void put(struct fixture *f, const char *first, const char *second, bool i
                                 .ports = ports,
                                 .port_count = f->second_port != 0 ? 2 : 1,
                                 .is_routed = is_routed,
-                                .announcer = OAK_HASH};
+                                .announcer = OAK_HASH,
+                                .slices = f->slices};
 
     if (first != NULL)
         ips[wish.ip_count++] = ip(first);
@@ -222,6 +224,36 @@ static void an_address_answers(void **state)
     exposition_family(&metrics, &times, f->monitor);
     assert_non_null(strstr(text_str(&metrics), "seconds_count 4\n"));
     assert_string_equal(told(f), "");
+}
+
+static void an_unready_pod_may_refuse_for_ten_minutes(void **state)
+{
+    struct fixture *f = *state;
+    const char *address = "198.18.0.1";
+    struct endpoint pod = {
+        .node = "oak", .addresses = {&address, 1}, .conditions.serving = TRI_FALSE};
+    struct object slice = {
+        .slice = {.address_type = "IPv4", .endpoints = &pod, .endpoint_count = 1}};
+    struct object *items[] = {&slice};
+
+    f->slices = (struct object_list){(void *)items, 1};
+    let_oak_answer(f);
+    f->hosts[OAK].refuses = true;
+    put(f, V4, NULL, false);
+    pass(f, 595000);
+    assert_string_equal(views(f), V4 " starting, 1 owners\n");
+    assert_string_equal(told(f), "");
+    pass(f, 50000);
+    assert_non_null(strstr(told(f), V4 " lost: " V4 " port 80 refuses"));
+
+    put(f, NULL, NULL, false);
+    put(f, V4, NULL, false);
+    pass(f, 2000);
+    pod.conditions.serving = TRI_TRUE;
+    f->hosts[OAK].refuses = false;
+    put(f, V4, NULL, false);
+    pass(f, 2000); /* it does not wait for the interval */
+    assert_string_equal(views(f), V4 " accepted, 1 owners\n");
 }
 
 static void isolated_ports_are_no_failure(void **state)
@@ -394,6 +426,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(an_address_answers),
+        TEST(an_unready_pod_may_refuse_for_ten_minutes),
         TEST(isolated_ports_are_no_failure),
         TEST(an_address_is_lost_and_comes_back),
         TEST(a_port_is_silent),

@@ -68,7 +68,7 @@ static void exchange(uint8_t *a, uint8_t *b, size_t len)
 }
 
 /* Builds the reply by swapping the segment's source and destination. */
-static void accept_syn(const struct fake_frame *f, uint8_t *ip, uint8_t *tcp)
+static void answer_syn(const struct fake_frame *f, uint8_t *ip, uint8_t *tcp, uint8_t flags)
 {
     bool is_v4 = ip[0] >> 4 == 4;
     struct rd sequence = rd_from(tcp + 4, 4);
@@ -80,7 +80,7 @@ static void accept_syn(const struct fake_frame *f, uint8_t *ip, uint8_t *tcp)
         exchange(ip + 8, ip + 24, 16);
     exchange(tcp, tcp + 2, 2); /* ports */
     wr_u32(&acknowledged, rd_u32(&sequence) + 1);
-    tcp[TCP_FLAGS] = SYN | ACK;
+    tcp[TCP_FLAGS] = flags;
     fake_packet_put(f);
 }
 
@@ -103,7 +103,7 @@ static void answer_segment(struct fake_host *h, struct fake_frame *f, size_t ip_
     if (h->returns)
         fake_packet_put(f);
     else if (port == h->port)
-        accept_syn(f, ip, tcp);
+        answer_syn(f, ip, tcp, h->refuses ? RST | ACK : SYN | ACK);
 }
 
 static void answer(struct fake_host *h, struct fake_frame f)

@@ -16,6 +16,7 @@ struct fake_host {
     struct ip ips[FAKE_HOST_IPS]; /* IP_NONE: none */
     /* Open port for any address, as its owner or as a router to it. 0: SYNs get no reply. */
     uint16_t port;
+    bool refuses;          /* that port replies with a RST instead */
     bool returns;          /* it sends SYNs back to where they come from */
     bool is_proxy;         /* it answers ARP and Neighbor Discovery for every address */
     struct prefix proxied; /* the same for this network only; len 0: none */

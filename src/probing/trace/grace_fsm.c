@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "trace/grace_fsm.h"
+
+#include "base/hash.h"
+#include "base/map.h"
+
+#include <stdlib.h>
+
+#define START_NS (ENDPOINT_START_S * NS_PER_SEC)
+#define LINGER_NS (10 * NS_PER_SEC) /* longer than a hop test */
+
+struct excused {
+    struct ip ip;  /* the first member, by which they are sorted */
+    uint32_t node; /* hash_of its name */
+    bool is_alone; /* GRACE_ALL */
+    struct mono since;
+    struct mono left; /* unset while it is only published */
+};
+
+struct grace {
+    struct mono idle_since; /* no endpoint has served since; unset: one does */
+    size_t count;
+    struct excused items[];
+};
+
+static uint32_t hash_of(const char *node)
+{
+    return (uint32_t)hash_text(HASH_START, node);
+}
+
+static const struct excused *find(const struct grace *g, struct ip ip)
+{
+    return g != NULL ? bsearch(&ip, g->items, g->count, sizeof(*g->items), ip_cmp_ptr) : NULL;
+}
+
+static bool has_lingered(const struct excused *e, struct mono now)
+{
+    return mono_is_set(e->left) && mono_sub(now, e->left) >= LINGER_NS;
+}
+
+static bool is_excused(const struct grace *g, const struct excused *e, struct mono now)
+{
+    return mono_sub(now, mono_earlier(e->since, g->idle_since)) < START_NS && !has_lingered(e, now);
+}
+
+static struct endpoint_list list_of(struct object_list slices, endpoint_test_fn *test,
+                                    struct arena *a)
+{
+    const struct endpoint_list v4 = endpoint_pods(slices, IP_V4, test, a),
+                               v6 = endpoint_pods(slices, IP_V6, test, a);
+    const struct endpoint_list all = {arena_calloc(a, v4.count + v6.count, sizeof(*all.items)),
+                                      v4.count + v6.count};
+
+    for (size_t i = 0; i < all.count; i++)
+        all.items[i] = i < v4.count ? v4.items[i] : v6.items[i - v4.count];
+    return all;
+}
+
+/* Returns true if one of them is new. */
+static bool add_current(struct grace *g, const struct grace *old, struct endpoint_list published,
+                        const struct grace_endpoints *from, struct mono now)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct endpoint_list healthy = list_of(from->slices, endpoint_is_healthy, a);
+    CLEANUP(map_done) struct map nodes = {0};
+    bool has_new = false;
+
+    for (size_t i = 0; i < healthy.count; i++)
+        (void)map_put_str(&nodes, healthy.items[i]->node, g); /* it is only a set */
+    for (size_t i = 0; i < published.count; i++) {
+        const char *node = published.items[i]->node;
+        struct excused e = {.node = hash_of(node), .since = now};
+        const struct excused *was;
+
+        if (!endpoint_ip(&e.ip, published.items[i]))
+            continue;
+        was = find(old, e.ip);
+        if (was != NULL && !mono_is_set(was->left))
+            e.since = was->since;
+        else
+            has_new = true;
+        e.is_alone = from->has_affinity ||
+                     (from->is_local ? map_find_str(&nodes, node) == NULL : healthy.count == 0);
+        g->items[g->count++] = e;
+    }
+    qsort(g->items, g->count, sizeof(*g->items), ip_cmp_ptr);
+    return has_new;
+}
+
+/* Returns true if one of them has left just now. */
+static bool add_former(struct grace *g, const struct grace *old, struct mono now)
+{
+    size_t count = g->count;
+    bool has_left = false;
+
+    for (size_t i = 0; old != NULL && i < old->count; i++) {
+        struct excused e = old->items[i];
+
+        if (find(g, e.ip) != NULL || has_lingered(&e, now))
+            continue;
+        has_left |= !mono_is_set(e.left);
+        e.left = mono_earlier(e.left, now);
+        g->items[count++] = e;
+    }
+    g->count = count;
+    qsort(g->items, g->count, sizeof(*g->items), ip_cmp_ptr);
+    return has_left;
+}
+
+static bool replace(struct grace **at, const struct grace_endpoints *from, struct mono now)
+{
+    CLEANUP(xfreep) struct grace *old = TAKE(*at);
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct endpoint_list published = list_of(from->slices, endpoint_is_only_published, a);
+    const size_t room = published.count + (old != NULL ? old->count : 0);
+    CLEANUP(xfreep) struct grace *g = xcalloc(1, sizeof(*g) + room * sizeof(*g->items));
+    bool differs = add_current(g, old, published, from, now);
+
+    differs |= add_former(g, old, now);
+    if (endpoint_find(from->slices, endpoint_is_serving) == NULL)
+        g->idle_since = old != NULL ? mono_earlier(old->idle_since, now) : now;
+    if (g->count > 0)
+        *at = TAKE(g);
+    return differs;
+}
+
+bool grace_update(struct grace **g, const struct grace_endpoints *from, struct mono now)
+{
+    return (*g != NULL || endpoint_find(from->slices, endpoint_is_only_published) != NULL) &&
+           replace(g, from, now);
+}
+
+bool grace_is_running(const struct grace *g, struct mono now)
+{
+    for (size_t i = 0; g != NULL && i < g->count; i++) {
+        if (!mono_is_set(g->items[i].left) && is_excused(g, &g->items[i], now))
+            return true;
+    }
+    return false;
+}
+
+bool grace_has_endpoint(const struct grace *g, struct ip endpoint, struct mono now)
+{
+    const struct excused *e = find(g, endpoint);
+
+    return e != NULL && is_excused(g, e, now);
+}
+
+/* An endpoint without a nodeName may be on any node. */
+enum grace_share grace_on_node(const struct grace *g, const char *node, struct mono now)
+{
+    const uint32_t hash = hash_of(node), nameless = hash_of("");
+    enum grace_share share = GRACE_NONE;
+
+    for (size_t i = 0; g != NULL && i < g->count && share != GRACE_ALL; i++) {
+        const struct excused *e = &g->items[i];
+
+        if ((e->node == hash || e->node == nameless) && is_excused(g, e, now))
+            share = e->is_alone ? GRACE_ALL : GRACE_SOME;
+    }
+    return share;
+}

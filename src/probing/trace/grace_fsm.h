@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Tracks which endpoints of a Service may refuse connections without an alarm. Pure.
+ *
+ * An endpoint that is only published (model/endpoint.h) is excused for ENDPOINT_START_S after this
+ * node first saw it so. None is excused once no endpoint has served for that long.
+ */
+#pragma once
+
+#include "base/mono.h"
+#include "model/endpoint.h"
+
+struct grace; /* NULL while no endpoint is only published; release it with free() */
+
+struct grace_endpoints {
+    struct object_list slices;
+    bool is_local, has_affinity;
+};
+
+/* Returns true if an endpoint has entered or left the list. */
+bool grace_update(struct grace **g, const struct grace_endpoints *from, struct mono now);
+
+/* These accept NULL. A hop test takes a while, so the last two include endpoints that have left the
+ * list in the last few seconds. */
+bool grace_is_running(const struct grace *g, struct mono now);
+bool grace_has_endpoint(const struct grace *g, struct ip endpoint, struct mono now);
+
+enum grace_share {
+    GRACE_NONE,
+    GRACE_SOME, /* healthy endpoints get some of the node's connections, too */
+    GRACE_ALL,
+};
+
+/* How many of one client's connections through the node may end at its excused endpoints. */
+enum grace_share grace_on_node(const struct grace *g, const char *node, struct mono now);
