@@ -165,7 +165,7 @@ def test_the_web_ui_shows_a_starting_pod(cluster, binary, tmp_path):
     assert document["state"] == "untested" and document["summary"]["state"].endswith("its Pods are starting.")
 
 
-@pytest.mark.parametrize("cause", [None, "refused", "never-answered", "degraded"])
+@pytest.mark.parametrize("cause", [None, "starting", "refused", "degraded"])
 def test_a_published_pod_that_does_not_serve_yet_is_starting(cluster, cause):
     publish_before_serving(cluster, cause)
     cluster.expect("untested", "its Pods are starting", "publishNotReadyAddresses")
@@ -179,6 +179,94 @@ def test_a_published_pod_that_answers_before_it_is_ready(cluster):
     publish_before_serving(cluster, "accepted")
     first, *rest = cluster.ask("explain", "web").out.splitlines()
     assert first.endswith(", and answers, but its Pods are not ready.") and rest == [EARLIER_METALLB]
+    cluster.pod(unready_for(86400))
+    cluster.expect("healthy")
+    status = cluster.ask("status")
+    assert status.status == 0 and status.out.count("note: ") == 1 and "web: it answers, but its Pods are not ready" in status.out
+    assert "1 of 1 endpoint is published, but not ready" in cluster.ask("explain", "web", "-v").out
+
+
+def unready_for(seconds, **more):
+    return {"phase": "Running", "conditions": [{"type": "Ready", "status": "False", "lastTransitionTime": ago(seconds)}],
+            **container(state={"running": {}}), **more}
+
+
+def publish_one_of_three(cluster):
+    cluster.service(publishNotReadyAddresses=True)
+    made = endpoints("web", IPS)
+    made["endpoints"][0].update(conditions={"ready": True, "serving": False}, targetRef={"kind": "Pod", "name": "web-1"})
+    cluster.api.put("endpointslices", made)
+
+
+@pytest.mark.parametrize(("age", "cause", "state", "words"), [
+    (540, "starting", "untested", ["its Pods are starting"]),
+    (660, "starting", "broken", ["Pod web-1 has been unready for 11m, since 2", "readiness probe", "the IP stays announced"]),
+    (660, "resolved", "untested", ["a Pod stays unready"])])
+def test_a_start_takes_ten_minutes_at_most(cluster, age, cause, state, words):
+    publish_before_serving(cluster, cause)
+    cluster.report(cluster.prober, cause, finding={"problem": ["port-refuses", VIP, "80"]} if cause == "starting" else {})
+    cluster.pod(unready_for(age), readinessProbe={})
+    cluster.expect(state, *words)
+
+
+def test_one_pod_of_three_refuses_for_too_long(cluster):
+    publish_one_of_three(cluster)
+    cluster.pod(unready_for(660))
+    cluster.report(cluster.prober, "starting")
+    cluster.expect("degraded", "Pod web-1 has been unready")
+
+
+def test_the_speakers_see_an_outage_that_is_older_than_the_pod(cluster):
+    publish_before_serving(cluster, None)
+    cluster.pod(unready_for(5))
+    cluster.report(cluster.prober, "refused", finding={"problem": ["port-refuses", VIP, "80"]})
+    cluster.expect("broken", "refuses connections")
+
+
+@pytest.mark.parametrize("cause", ["never-answered", "silent", "rejected", "refused", "degraded", "unresolved", "second-node"])
+def test_an_unready_pod_explains_no_other_failure(cluster, cause):
+    def verdict():
+        said = cluster.ask("explain", "web", "-o", "json")
+        return said.status, said.json["verdict"], cluster.ask("status").status
+    cluster.report(cluster.prober, cause)
+    without_the_field = verdict()
+    publish_one_of_three(cluster)
+    cluster.pod(unready_for(5), ports=[{"containerPort": 80, "protocol": "TCP"}])
+    assert verdict() == without_the_field
+
+
+@pytest.mark.parametrize("cause", [None, "never-answered", "silent"])
+def test_the_node_of_the_only_published_pod_is_down(cluster, cause):
+    publish_before_serving(cluster, None)
+    made = endpoints("web", [cluster.third], serving=False)
+    cluster.api.put("endpointslices", made)
+    cluster.silence(cluster.third)
+    cluster.report(cluster.owner, misses=[cluster.third])
+    cluster.report(cluster.prober, cause, misses=[cluster.third])
+    cluster.expect("broken", f"node {cluster.third} is down")
+
+
+@pytest.mark.parametrize(("kind", "status", "is_suggested"), [
+    ("StatefulSet", {}, True), ("ReplicaSet", {}, False), ("StatefulSet", {"phase": "Pending"}, False),
+    ("StatefulSet", {"containerStatuses": [{"state": {"waiting": {"reason": "CrashLoopBackOff"}}}]}, False)])
+def test_members_may_need_their_ip_to_become_ready(cluster, kind, status, is_suggested):
+    cluster.service(nodes=())
+    cluster.pod(unready_for(60, **status))
+    cluster.api.objects["pods", "default", "web-1"]["metadata"]["ownerReferences"] = [{"kind": kind}]
+    assert ("set publishNotReadyAddresses: true" in cluster.expect("broken", "Pod web-1")) == is_suggested
+
+
+def test_the_slices_of_a_service_without_a_selector(cluster):
+    del cluster.api.objects["services", "default", "web"]["spec"]["selector"]
+    cluster.expect("healthy")
+    cluster.report(cluster.prober, "rejected", finding={"problem": ["node-rejects", cluster.owner]})
+    cluster.expect("broken", "EndpointSlice web-1 has no ports")
+    cluster.report(cluster.prober, "resolved")
+    cluster.expect("untested")
+    cluster.report(cluster.prober, "resolved", forwarding="")  # so the proxy is kube-proxy
+    cluster.expect("broken", "EndpointSlice web-1 has no ports")
+    cluster.api.delete("endpointslices", "web-1", "default")
+    cluster.expect("broken", "no EndpointSlice has the label kubernetes.io/service-name=web")
 
 
 def test_a_healthy_service_has_one_line(cluster):

@@ -208,7 +208,8 @@ def test_only_a_pod_that_serves_is_ready(page, serve, folder):
     folder.put("web.yaml", service("web", publishNotReadyAddresses=True), slice_)
     page.show(serve("-f", folder.path), "service?key=default/web")
     page.find(".path")
-    assert [box.text.splitlines()[-1] for box in page.all(".tiers > ul:last-child .box")] == ["ready", "not tested"]
+    assert [box.text.splitlines()[-1] for box in page.all(".tiers > ul:last-child .box")] == ["ready", "published, but not ready"]
+    assert "1 of 2 endpoints is published, but not ready" in page.text(".steps .warn")
 
 
 def test_a_balanced_service(page, serve, folder):

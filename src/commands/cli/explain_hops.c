@@ -85,7 +85,9 @@ static const char *second_prober(const struct testing *t, size_t service, const 
 static int weight_of(const struct finding *f)
 {
     if (cause_outcome(f->cause) == OUTCOME_FAILS)
-        return f->cause == CAUSE_DEGRADED ? 4 : 3;
+        return f->cause == CAUSE_DEGRADED ? 5 : 4;
+    if (f->cause == CAUSE_STARTING)
+        return 3;
     return f->cause != CAUSE_NOT_PROBED ? 1 + (f->cause == CAUSE_ACCEPTED) : 0;
 }
 
@@ -196,6 +198,7 @@ static void note_failure(const struct testing *t, size_t service, const struct o
                            : PROBLEM(t->arena, CLIENT_EXCLUDED, ip_format(own->source).s);
     e->not_from_here = problem_choose(e->not_from_here, routed_elsewhere(t, own->ip));
     e->unreached_ip = own->ip;
+    e->is_refused_here = own->is_refused;
     e->is_near = decide_subnet_at(&t->plan->world, host).len > 0;
     e->own_cause = certain_cause(t, service, own, e->is_near);
 }
@@ -255,7 +258,8 @@ static void note_arrival(const struct testing *t, size_t service, const struct o
 {
     struct evidence *e = &t->steps->evidence;
 
-    if (own->result != OWN_FAILED || hops->cause != CAUSE_ACCEPTED || hops->edge_count == 0 ||
+    if (own->result != OWN_FAILED || hops->edge_count == 0 ||
+        (hops->cause != CAUSE_ACCEPTED && (hops->cause != CAUSE_STARTING || own->is_refused)) ||
         !ip_eq(e->unreached_ip, own->ip) || hops->clients_served > 0)
         return;
     e->not_from_here =
@@ -263,6 +267,21 @@ static void note_arrival(const struct testing *t, size_t service, const struct o
                                                       e->not_from_here->cause, t->arena));
     if (e->not_from_here->code == PROBLEM_ROUTED_ELSEWHERE)
         e->own_cause = e->not_from_here;
+}
+
+/* Any success shows that the targetPort is right, even from inside the cluster. */
+static void refute_doubts(const struct testing *t, const struct own_connection *own,
+                          const struct finding *hops)
+{
+    if (t->target_count == 1 && hops->clients_served > 0)
+        plan_refute_doubt(t->steps, t->targets[0].port);
+    for (size_t i = 0; own->result == OWN_SERVED && i < t->steps->doubted_count; i++) {
+        const struct tcp_attempt target = {.ip = own->ip, .port = t->steps->doubted[i].tcp_port};
+
+        if (target.port == own->port ||
+            (target.port != 0 && own_connection_try(&target, 1).result == OWN_SERVED))
+            plan_refute_doubt(t->steps, target.port);
+    }
 }
 
 /* Probes come from inside the cluster and carry no data, so only clients test the whole path. */
@@ -309,15 +328,18 @@ static struct pod_results connect_to_pods(const struct testing *t, const char *n
     if (!begin_probe(&run, t, node, "--connect", targets, count))
         return r;
     reply = end_probe(&run);
-    for (; json_array_size(reply) == count && r.tried < count; r.tried++) {
-        const json_t *item = json_array_get(reply, r.tried);
+    for (size_t i = 0; json_array_size(reply) == count && i < count; i++) {
+        const json_t *item = json_array_get(reply, i);
         const char *result = json_member_text(item, "result");
 
+        if (ports[i].may_refuse && str_eq(result, probe_result_name(PROBE_RESET)))
+            continue;
+        r.tried++;
         r.refused += str_eq(result, probe_result_name(PROBE_RESET));
         if (str_eq(result, probe_result_name(PROBE_ANSWERS))) {
             r.passed++;
         } else if (r.failed == NULL) {
-            r.failed = &ports[r.tried];
+            r.failed = &ports[i];
             r.error = arena_strdup(t->arena, json_member_text(item, "text"));
         }
     }
@@ -386,7 +408,8 @@ static void test_pods(const struct testing *t, const char *node, struct finding 
 {
     struct pod_port ports[POD_PORTS_MAX];
     const struct pod_results r = connect_to_pods(t, node, ports, choose_pods(ports, t, node, f));
-    bool is_covered = f->cause == CAUSE_ACCEPTED && f->tried >= 4 * r.tried &&
+    bool is_covered = (f->cause == CAUSE_ACCEPTED || f->cause == CAUSE_STARTING) &&
+                      f->tried >= 4 * r.tried &&
                       !str_eq(t->service->service->service.session_affinity, "ClientIP");
     const struct problem *p = r.failed != NULL ? pod_problem(t, node, &r) : NULL;
 
@@ -398,8 +421,6 @@ static void test_pods(const struct testing *t, const char *node, struct finding 
     if (p == NULL || is_covered ||
         (r.refused == 0 && cause_outcome(f->cause) == OUTCOME_FAILS && has_closed_proxy(f)))
         return;
-    if (r.refused > 0)
-        t->steps->evidence.starting = NULL; /* only Pods that serve are tested */
     if (cause_outcome(f->cause) == OUTCOME_FAILS) {
         f->text = arena_printf(t->arena, "%s. %s", f->text, p->cause);
         if (p->code == PROBLEM_POD_NETWORK &&
@@ -437,7 +458,8 @@ static void test_proxy(const struct testing *t, struct finding *f)
         return;
     count = choose_pods(ports, t, NULL, f);
     count -= count == POD_PORTS_MAX;
-    ports[count] = (struct pod_port){.ip = f->ip, .port = t->targets[0].port};
+    ports[count] = (struct pod_port){
+        .ip = f->ip, .port = t->targets[0].port, .may_refuse = t->steps->evidence.starting != NULL};
     r = connect_to_pods(t, seen->args[1], ports, count + 1);
     if (count > 0 && r.failed == &ports[count])
         f->problem = PROBLEM(t->arena, PROXY_WITHOUT_RULES, seen->args[1]);
@@ -519,6 +541,7 @@ void explain_hops(struct plan_steps *h, const struct plan *plan, size_t service,
         return;
     own = own_connection_try(t.targets, t.target_count);
     is_worth_a_capture = note_own(&t, service, &own, &hops);
+    refute_doubts(&t, &own, &hops);
     if (own.result == OWN_SERVED || !is_worth_a_capture)
         note_clients(&t, &hops); /* before this machine adds its connections */
     if (is_worth_a_capture && test_hops(&hops, &t, nodes, &own))

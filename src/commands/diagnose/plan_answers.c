@@ -5,6 +5,7 @@
 #include "decide/decide_asker.h"
 #include "diagnose/earlier_report.h"
 #include "diagnose/plan_hops.h"
+#include "diagnose/plan_unready.h"
 #include "model/service_parts.h"
 
 static const char *planned_asker(const struct plan *p, size_t service, const char **ret_why_not)
@@ -160,12 +161,9 @@ static void add_step(struct plan_steps *h, const struct witnessed *w, int64_t no
                                                : " by Neighbor Discovery");
     text_add(&t, cause_outcome(f->cause) == OUTCOME_ANSWERS ? ", " : "; ");
     add_source(&t, w, now_s);
-    plan_step_add(h, "answer",
-                  h->is_starting && cause_outcome(f->cause) == OUTCOME_FAILS
-                      ? MARK_UNKNOWN
-                      : marks[cause_outcome(f->cause)],
-                  "%s", text_str(&t));
-    if (f->cause == CAUSE_RESOLVED && !h->is_starting)
+    plan_step_add(h, "answer", marks[cause_outcome(f->cause)], "%s", text_str(&t));
+    if (f->cause == CAUSE_RESOLVED && (h->evidence.source_ranges != NULL ||
+                                       h->evidence.other_protocol != NULL || !h->is_starting))
         plan_step_add(h, "answer", MARK_UNKNOWN, "no port of %s was tested: the Service %s",
                       ip_format(f->ip).s,
                       h->evidence.source_ranges != NULL
@@ -191,10 +189,12 @@ static const struct problem *not_probed(const struct plan *p, size_t service, st
                         from->not_probed, a);
 }
 
-static struct witnessed result_for(const struct plan *p, size_t part, struct ip ip,
-                                   const struct answer_sources *from, struct arena *a)
+static struct witnessed result_for(const struct plan_steps *h, const struct plan *p, size_t part,
+                                   struct ip ip, const struct answer_sources *from)
 {
+    struct arena *a = h->arena;
     const char *key = plan_service_key(p, part, a);
+    const struct finding reported = node_reports_find(&p->reports, key, ip).finding;
     struct witnessed w = best_of(p, from, key, ip);
 
     if (w.finding.cause == CAUSE_NOT_PROBED && p->is_cluster &&
@@ -203,6 +203,7 @@ static struct witnessed result_for(const struct plan *p, size_t part, struct ip 
     w.finding.service = key;
     if (w.finding.edge_count > 0 && p->cfg != NULL)
         plan_hops_name(&w.finding, &p->services[part], a);
+    plan_judge_refusal(&w, &reported, h, p, part);
     if (w.finding.problem != NULL || cause_outcome(w.finding.cause) == OUTCOME_ANSWERS)
         return w;
     if (cause_outcome(w.finding.cause) == OUTCOME_FAILS || w.finding.cause == CAUSE_NEVER_ANSWERED)
@@ -237,7 +238,7 @@ void plan_explain_answers(struct plan_steps *h, const struct plan *p,
         const struct ipam_verdict *v = &p->allocations[i].verdict;
 
         for (size_t k = 0; k < v->addr_count; k++) {
-            const struct witnessed w = result_for(p, i, v->addrs[k], from, h->arena);
+            const struct witnessed w = result_for(h, p, i, v->addrs[k], from);
 
             results[h->evidence.result_count++] = w;
             plan_steps_conclude(h);

@@ -3,8 +3,10 @@
 
 #include "diagnose/own_pods.h"
 #include "diagnose/plan_answers.h"
+#include "diagnose/plan_unready.h"
 #include "diagnose/workloads.h"
 #include "model/selector.h"
+#include "model/service_parts.h"
 
 #define LABEL_PROXY_NAME "service.kubernetes.io/service-proxy-name"
 
@@ -37,44 +39,10 @@ static const char *find_workload(const struct view *v, bool has_replicas, struct
     return NULL;
 }
 
-static bool has_ended(const json_t *pod)
-{
-    const char *phase = workload_text(pod, "status.phase");
-
-    return workload_at(pod, "metadata.deletionTimestamp") != NULL || str_eq(phase, "Succeeded") ||
-           str_eq(phase, "Failed");
-}
-
-static const struct problem *pod_problem(const json_t *pod, struct arena *a)
-{
-    const char *why = workload_pod_problem(pod, a);
-
-    return why != NULL ? PROBLEM(a, POD_NOT_READY, workload_text(pod, "metadata.name"),
-                                 workload_text(pod, "metadata.namespace"), why)
-                       : NULL;
-}
-
-/* Among the Pods that have not ended, the first that fails, or else the first that is not ready. */
-static const json_t *worst_pod(const json_t *pods, struct arena *a)
-{
-    const json_t *unready = NULL;
-
-    for (size_t i = 0; i < json_array_size(pods); i++) {
-        const json_t *pod = json_array_get(pods, i);
-
-        if (has_ended(pod) || workload_pod_problem(pod, a) == NULL)
-            continue;
-        if (workload_pod_fails(pod))
-            return pod;
-        unready = unready != NULL ? unready : pod;
-    }
-    return unready;
-}
-
 static const json_t *first_live(const json_t *pods)
 {
     for (size_t i = 0; i < json_array_size(pods); i++) {
-        if (!has_ended(json_array_get(pods, i)))
+        if (!workload_has_ended(json_array_get(pods, i)))
             return json_array_get(pods, i);
     }
     return NULL;
@@ -93,7 +61,7 @@ static void explain_no_pods(struct plan_steps *h, const struct view *v, const js
     if (active == NULL && idle != NULL)
         h->evidence.idle = PROBLEM(h->arena, IDLE, idle);
     else if (json_array_size(pods) > 0)
-        h->evidence.no_endpoints = pod_problem(json_array_get(pods, 0), h->arena);
+        h->evidence.no_endpoints = workload_not_ready(json_array_get(pods, 0), h->arena);
     else if (pods != NULL && active != NULL)
         h->evidence.no_endpoints = PROBLEM(h->arena, NO_POD_CREATED, active, namespace);
     else if (pods != NULL && far != NULL &&
@@ -105,9 +73,24 @@ static void explain_no_pods(struct plan_steps *h, const struct view *v, const js
         h->evidence.no_endpoints = PROBLEM(h->arena, NO_POD, text_str(&labels), namespace);
 }
 
+/* The members of a StatefulSet may need to reach each other before any of them becomes ready. */
+static bool may_await_own_ip(const json_t *pods)
+{
+    for (size_t i = 0; i < json_array_size(pods); i++) {
+        const json_t *pod = json_array_get(pods, i);
+        const json_t *owner = json_array_get(workload_at(pod, "metadata.ownerReferences"), 0);
+
+        if (!workload_has_ended(pod) &&
+            (!str_eq(workload_text(owner, "kind"), "StatefulSet") || workload_pod_fails(pod) ||
+             !str_eq(workload_text(pod, "status.phase"), "Running") || workload_unready_s(pod) < 0))
+            return false;
+    }
+    return first_live(pods) != NULL;
+}
+
 static void explain_no_endpoints(struct plan_steps *h, const struct view *v, const json_t *pods)
 {
-    const json_t *worst = worst_pod(pods, h->arena),
+    const json_t *worst = workload_worst_pod(pods, h->arena),
                  *pod = worst != NULL ? worst : first_live(pods);
     const char *node = workload_text(pod, "spec.nodeName");
 
@@ -116,7 +99,9 @@ static void explain_no_endpoints(struct plan_steps *h, const struct view *v, con
     else if (string_list_has(&v->plan->reports.silent, node))
         h->evidence.lost = own_pods_trouble(v->plan, node, h->arena);
     else
-        h->evidence.no_endpoints = pod_problem(pod, h->arena);
+        h->evidence.no_endpoints = workload_not_ready(pod, h->arena);
+    h->evidence.may_await_own_ip = h->evidence.no_endpoints != NULL && may_await_own_ip(pods) &&
+                                   !v->service->service.publish_not_ready_addresses;
     if (h->evidence.no_endpoints != NULL)
         plan_step_add(h, "endpoint", MARK_BROKEN, "%s", h->evidence.no_endpoints->text);
     for (size_t i = 0; h->evidence.idle != NULL && i < h->count; i++) {
@@ -252,6 +237,8 @@ static void check_target(struct plan_steps *h, const struct service *s,
     if (*d.all == '\0' || (is_tcp ? s->source_ranges.count == 0 : d.count == 0 && has_tcp_port(s)))
         return; /* probes decide, or the Pod declares only its TCP ports */
     h->evidence.doubt = plan_step_problem(h, "port", MARK_ATTENTION, p);
+    h->doubted = array_grow(h->doubted, &h->doubted_cap, h->doubted_count + 1, sizeof(*h->doubted));
+    h->doubted[h->doubted_count++] = (struct port_doubt){p, is_tcp ? port->port : 0, h->count - 1};
 }
 
 /* Why port `i` of the Service leads nowhere, or NULL. */
@@ -278,6 +265,32 @@ static const struct problem *port_defect(const struct view *v, size_t i, const j
                             a);
     return listing == OTHER_PORTS ? PROBLEM(a, PORT_NOT_LISTED, number, port->protocol, port->name)
                                   : NULL;
+}
+
+/* Connection forwarding works only with kube-proxy. */
+static bool has_kube_proxy(const struct plan *p)
+{
+    for (size_t i = 0; i < p->reports.whole_count; i++) {
+        if (str_eq(p->reports.items[i].report.forwarding_obstacle, ""))
+            return true;
+    }
+    return false;
+}
+
+/* Only kube-proxy is known to need the ports. With another proxy, a probe decides. */
+static void suspect_slices(struct plan_steps *h, const struct view *v)
+{
+    const struct service *s = &v->service->service;
+    size_t i = 0;
+
+    if (s->selector.count > 0 || s->port_count == 0 ||
+        listing_of(v->slices, &s->ports[0]) != NO_PORTS)
+        return;
+    while (!plan_has_ready_endpoint((struct object_list){&v->slices.items[i], 1}))
+        i++;
+    h->evidence.portless = PROBLEM(h->arena, SLICE_WITHOUT_PORTS, v->slices.items[i]->meta.name);
+    h->evidence.needs_ports = has_kube_proxy(v->plan);
+    plan_suspect(h, (struct suspect){.problem = h->evidence.portless, .when = IF_REJECTED});
 }
 
 static void explain_ports(struct plan_steps *h, const struct view *v, const json_t *pod)
@@ -373,25 +386,6 @@ static void suspect_policies(struct plan_steps *h, const struct view *v, const j
                                          .when = IF_BLOCKED});
 }
 
-void plan_explain_starting(struct plan_steps *h, const struct view *v, const json_t *pods)
-{
-    const struct endpoint *e = endpoint_find(v->slices, endpoint_is_starting);
-    const json_t *pod = e != NULL ? worst_pod(pods, h->arena) : NULL;
-    struct evidence *to = &h->evidence;
-    const char *name;
-
-    if (e == NULL || !endpoint_publishes_unready(&v->service->service))
-        return;
-    if (workload_pod_fails(pod))
-        to->failing = plan_step_problem(h, "endpoint", MARK_BROKEN, pod_problem(pod, h->arena));
-    name = pod != NULL ? workload_text(pod, "metadata.name") : e->pod;
-    to->starting =
-        PROBLEM(h->arena, POD_STARTING,
-                str_empty(name) ? "an endpoint" : arena_printf(h->arena, "Pod %s", name),
-                pod != NULL ? workload_pod_problem(pod, h->arena) : "is not serving yet");
-    to->lacks_serving = endpoint_find(v->slices, endpoint_is_serving) == NULL;
-}
-
 static void suspect_shared(struct plan_steps *h, const struct problem *p)
 {
     plan_suspect(h, (struct suspect){.problem = p, .when = IF_PORT_FAILS});
@@ -463,16 +457,20 @@ void plan_explain_backends(struct plan_steps *h, const struct view *v)
         h->evidence.lacks_endpoints = true;
         if (v->service->service.selector.count > 0)
             explain_no_endpoints(h, v, pods);
+        else if (v->slices.count == 0)
+            h->evidence.no_endpoints =
+                PROBLEM(h->arena, NO_SLICE, part_service(v->service), v->service->meta.namespace);
         return;
     }
     if (label_find(&v->service->meta.labels, LABEL_PROXY_NAME) != NULL)
         plan_suspect(h,
                      (struct suspect){.problem = PROBLEM(h->arena, OTHER_PROXY, LABEL_PROXY_NAME),
                                       .when = IF_PORT_FAILS});
+    suspect_slices(h, v);
     explain_ports(h, v, first_live(pods));
     suspect_nodes(h, v);
     if (!suspect_proxies(h, v->plan, OBJ_SERVICE_L2_STATUS))
         (void)suspect_proxies(h, v->plan, OBJ_SERVICE_BGP_STATUS);
-    plan_explain_starting(h, v, pods);
+    plan_explain_unready(h, v, pods);
     suspect_policies(h, v, pods);
 }

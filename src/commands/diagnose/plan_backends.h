@@ -7,6 +7,3 @@
 void plan_explain_backends(struct plan_steps *h, const struct view *v);
 
 bool plan_has_ready_endpoint(struct object_list slices);
-/* The part of it that files can show too: with publishNotReadyAddresses, Pods that are not ready
- * get connections. `pods` may be NULL. */
-void plan_explain_starting(struct plan_steps *h, const struct view *v, const json_t *pods);

@@ -9,6 +9,7 @@
 #include "diagnose/plan_obstacles.h"
 #include "diagnose/plan_peers.h"
 #include "diagnose/plan_pending.h"
+#include "diagnose/plan_unready.h"
 #include "diagnose/releases.h"
 #include "model/foreign.h"
 #include "model/gateway.h"
@@ -546,12 +547,18 @@ static void summarize_endpoints(struct plan_steps *h, struct object_list slices,
                                 enum ip_family family)
 {
     const size_t ready = endpoint_pods(slices, family, endpoint_is_ready, h->arena).count;
+    const size_t unready = endpoint_pods(slices, family, endpoint_is_starting, h->arena).count;
     const size_t total = endpoint_pods(slices, family, is_any, h->arena).count;
+    const size_t count = unready > 0 ? unready : ready;
 
-    if (ready > 0)
-        plan_steps_summarize(h, "endpoint",
-                             arena_printf(h->arena, "%zu of %zu endpoint%s %s ready", ready, total,
-                                          total > 1 ? "s" : "", ready > 1 ? "are" : "is"));
+    if (count == 0)
+        return;
+    plan_steps_summarize(h, "endpoint",
+                         arena_printf(h->arena, "%zu of %zu endpoint%s %s %s", count, total,
+                                      total > 1 ? "s" : "", count > 1 ? "are" : "is",
+                                      unready > 0 ? "published, but not ready" : "ready"));
+    if (unready > 0 && h->items[h->count - 1].shown == STEP_SUMMARY)
+        h->items[h->count - 1].mark = MARK_ATTENTION;
 }
 
 static void explain_endpoints(struct plan_steps *h, const struct view *v)
@@ -883,7 +890,7 @@ static struct plan_steps explain(const struct plan *p, const struct object *serv
         if (p->is_cluster && v.pending == NULL && !p->is_refused[OBJ_ENDPOINT_SLICE])
             plan_explain_backends(&h, &v);
         else if (!p->is_cluster && v.pending == NULL)
-            plan_explain_starting(&h, &v, NULL);
+            plan_explain_unready(&h, &v, NULL);
     }
     if (p->is_cluster)
         add_unread(&h, p);

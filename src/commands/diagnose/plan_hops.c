@@ -17,7 +17,7 @@ static struct ip ip_of(const struct endpoint *e)
 
 static bool is_target(const struct endpoint *e, struct ip service_ip)
 {
-    return endpoint_is_serving(e) && !endpoint_is_terminating(e) &&
+    return endpoint_counts(e) && !endpoint_is_terminating(e) &&
            ip_of(e).family == service_ip.family;
 }
 
@@ -234,8 +234,9 @@ static void add_ports(struct port_search *s, const struct endpoint_slice *slice,
             uint16_t port = service_port_of(s->service, &slice->ports[k], pod);
 
             if (port != 0)
-                s->found[s->count++] = (struct pod_port){ip_of(e), slice->ports[k].port, port,
-                                                         workload_text(pod, "spec.nodeName")};
+                s->found[s->count++] =
+                    (struct pod_port){ip_of(e), slice->ports[k].port, port,
+                                      workload_text(pod, "spec.nodeName"), endpoint_is_starting(e)};
         }
     }
 }

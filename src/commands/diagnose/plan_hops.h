@@ -17,6 +17,7 @@ struct pod_port {
     struct ip ip;
     uint16_t port, service_port;
     const char *node;
+    bool may_refuse; /* the Pod is not ready */
 };
 
 /*

@@ -18,7 +18,7 @@ struct member {
     unsigned percent;        /* of a proxy: its share */
 
     /* Of an endpoint: */
-    bool is_ready;
+    bool is_ready, is_only_published;
     struct ip ip;
     uint16_t port;
     const char *unusable; /* why it gets no traffic, or NULL */
@@ -114,6 +114,7 @@ static struct path_link link_of_probe(const struct finding *f)
 {
     static const char *const texts[CAUSES] = {
         [CAUSE_NEVER_ANSWERED] = "no response, inconclusive",
+        [CAUSE_STARTING] = "refused while a Pod starts",
         [CAUSE_ACCEPTED] = "the IP responds",
         [CAUSE_RESOLVED] = "no port was tested",
         [CAUSE_SILENT] = "timeout",
@@ -161,8 +162,8 @@ static struct path_link layer2_link(const struct builder *b, const char *node)
         return missing(b, "not announced");
     if (test.state != PATH_ABSENT)
         return test;
-    if (has_received_probe(b, node) &&
-        (cause_outcome(cause) == OUTCOME_ANSWERS || cause == CAUSE_REFUSED))
+    if (has_received_probe(b, node) && (cause_outcome(cause) == OUTCOME_ANSWERS ||
+                                        cause == CAUSE_REFUSED || cause == CAUSE_STARTING))
         return link_of(PATH_PASSED, "reachable");
     return link_of(PATH_UNTESTED, NULL);
 }
@@ -410,6 +411,7 @@ static void add_endpoint(struct builder *b, const struct endpoint_slice *slice,
         return;
     m.unusable = why_unready(b, e);
     m.is_ready = m.unusable == NULL && endpoint_is_healthy(e);
+    m.is_only_published = m.unusable == NULL && endpoint_is_starting(e);
     if (m.port == 0 && (known->defect != NULL || known->partial_defect != NULL))
         m.defect = "targetPort not found";
     else if (b->graph->whole.state > PATH_PASSED &&
@@ -467,6 +469,7 @@ static void place(struct builder *b, enum path_tier tier, struct members *all, s
             boxes[m->box].detail = m->detail;
             boxes[m->box].members++;
             boxes[m->box].ready += m->is_ready;
+            boxes[m->box].published += m->is_only_published;
         }
     }
     if (all->count > max) {

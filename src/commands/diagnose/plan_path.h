@@ -33,6 +33,7 @@ struct path_box {
     const char *title, *detail;
     size_t members;                      /* 0: a placeholder for something that is missing */
     size_t ready;                        /* the members that are ready endpoints */
+    size_t published;                    /* and those that get connections without being ready */
     const char *share;                   /* of a balanced Service's connections: "25%"; or NULL */
     struct path_link in[TIER_BOXES_MAX]; /* from each box of the previous tier */
 };

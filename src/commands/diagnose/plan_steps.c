@@ -38,6 +38,30 @@ void plan_suspect(struct plan_steps *h, struct suspect s)
     *end = arena_memdup(h->arena, &s, sizeof(s));
 }
 
+void plan_refute_doubt(struct plan_steps *h, uint16_t tcp_port)
+{
+    const struct problem *remaining = NULL;
+    bool was_chosen = false;
+
+    for (size_t i = 0; i < h->doubted_count; i++) {
+        struct port_doubt *d = &h->doubted[i];
+
+        if (d->problem == NULL || d->tcp_port != tcp_port) {
+            remaining = d->problem != NULL ? d->problem : remaining;
+            continue;
+        }
+        was_chosen |= h->evidence.doubt == d->problem;
+        d->problem = NULL;
+        h->items[d->step].mark = MARK_OK;
+        h->items[d->step].text = arena_printf(
+            h->arena,
+            "port %u accepts connections, although the Pods do not declare its targetPort",
+            tcp_port);
+    }
+    if (was_chosen)
+        h->evidence.doubt = remaining;
+}
+
 size_t plan_steps_fold(struct plan_steps *h, const char *link)
 {
     size_t count = 0;
@@ -100,6 +124,7 @@ bool plan_steps_fail(const struct plan_steps *h)
 void plan_steps_done(struct plan_steps *h)
 {
     free(h->items);
+    free(h->doubted);
     arena_free(h->arena);
     *h = (struct plan_steps){0};
 }

@@ -30,6 +30,13 @@ struct plan_step {
     } shown;
 };
 
+/* The Pods do not declare the targetPort of a port that speakers cannot probe. */
+struct port_doubt {
+    const struct problem *problem; /* NULL once it is refuted */
+    uint16_t tcp_port;             /* of the Service; 0: another protocol */
+    size_t step;
+};
+
 struct plan_steps {
     struct arena *arena;
     int service; /* its index in the plan; -1: not a load balancer of our class */
@@ -39,6 +46,8 @@ struct plan_steps {
     bool was_asked;       /* plan_explain_answers was called */
     const char *releases; /* result of releases_text */
     struct evidence evidence;
+    struct port_doubt *doubted;
+    size_t doubted_count, doubted_cap;
 
     /* The members of struct service_verdict. Only plan_steps_conclude assigns them. */
     enum service_state state;
@@ -69,6 +78,8 @@ void plan_step_add(struct plan_steps *h, const char *link, enum plan_mark mark, 
 const struct problem *plan_step_problem(struct plan_steps *h, const char *link, enum plan_mark mark,
                                         const struct problem *p);
 void plan_suspect(struct plan_steps *h, struct suspect s); /* after the more likely ones */
+/* A connection to that port has succeeded, which ends the doubt about its targetPort. */
+void plan_refute_doubt(struct plan_steps *h, uint16_t tcp_port);
 /* Makes details of the steps of that link that are in order, and returns their number. */
 size_t plan_steps_fold(struct plan_steps *h, const char *link);
 /* The same, and adds `text` in their place. */

@@ -21,7 +21,7 @@ static int rank_of(enum cause cause)
     case OUTCOME_ANSWERS:
         return cause == CAUSE_ACCEPTED ? 0 : 1;
     case OUTCOME_UNTOLD:
-        return cause == CAUSE_NOT_PROBED ? 2 : 3;
+        return cause == CAUSE_NOT_PROBED || cause == CAUSE_STARTING ? 2 : 3;
     case OUTCOME_FAILS:
         break;
     }
@@ -149,6 +149,10 @@ static bool fits(const struct suspect *s, const struct finding *f)
         return s->when == IF_UNRESOLVED && f->cause == CAUSE_UNRESOLVED;
     if (s->when == IF_REFUSED)
         return f->cause == CAUSE_REFUSED && (f->port == 0 || f->port == s->port);
+    if (s->when == IF_REJECTED)
+        return f->cause == CAUSE_REJECTED || f->problem->code == PROBLEM_ONLY_ICMP ||
+               f->problem->code == PROBLEM_NODE_REJECTS ||
+               f->problem->code == PROBLEM_PROXY_WITHOUT_RULES;
     return s->when == IF_PORT_FAILS || (f->cause != CAUSE_REFUSED && f->cause != CAUSE_DEGRADED);
 }
 
@@ -237,23 +241,20 @@ static struct service_verdict unreachable(const struct evidence *e, const struct
 
 /* --- Pods that are starting --- */
 
-/* A Pod on the announcing node itself looks like a refusal by that node. */
-static bool may_be_the_pods(const struct finding *f)
-{
-    for (size_t i = 0; i < f->edge_count && f->cause != CAUSE_REFUSED; i++) {
-        if (f->edges[i].hop == HOP_NETWORK && f->edges[i].passed < f->edges[i].tried)
-            return false;
-    }
-    return f->cause != CAUSE_UNRESOLVED && !cause_is_conflict(f->cause);
-}
-
+/* Whether nothing but an unready Pod may stand between clients and the Service. The refusals of
+ * probes were judged by diagnose/plan_unready.h. */
 static bool is_starting(const struct evidence *e, const struct witnessed *worst)
 {
-    if (e->starting == NULL || e->defect != NULL || e->partial_defect != NULL ||
-        e->own_cause != NULL)
+    const enum cause cause = worst != NULL ? worst->finding.cause : CAUSE_NOT_PROBED;
+
+    if (e->starting == NULL || e->partial_defect != NULL || e->own_cause != NULL ||
+        cause_outcome(cause) == OUTCOME_FAILS || cause == CAUSE_NEVER_ANSWERED)
         return false;
-    return worst == NULL || ((worst->finding.cause != CAUSE_ACCEPTED || e->failing != NULL) &&
-                             may_be_the_pods(&worst->finding));
+    if (e->not_from_here != NULL)
+        return e->is_refused_here && (e->overdue == NULL || cause == CAUSE_STARTING);
+    if (cause == CAUSE_STARTING || (e->failing != NULL && e->doubt == NULL))
+        return true;
+    return cause != CAUSE_ACCEPTED && !e->is_reached_from_here && e->doubt == NULL;
 }
 
 /* --- a Service without a known failure --- */
@@ -309,6 +310,15 @@ static struct ending ending_of(const struct evidence *e, const struct witnessed 
     return (struct ending){.end = ", and answers", .is_healthy = true};
 }
 
+static struct ending unready_ending(const struct evidence *e)
+{
+    if (e->failing != NULL)
+        return (struct ending){.end = ", but one of its Pods is failing", .problem = e->failing};
+    if (e->overdue != NULL)
+        return (struct ending){.end = ", but a Pod stays unready", .problem = e->overdue};
+    return (struct ending){.end = ", and its Pods are starting", .problem = e->starting};
+}
+
 static struct service_verdict unharmed(const struct evidence *e, struct ending r, struct arena *a)
 {
     return (struct service_verdict){
@@ -325,6 +335,14 @@ static struct service_verdict unharmed(const struct evidence *e, struct ending r
     };
 }
 
+/* No connection is known to have succeeded. */
+static bool is_unserved(const struct evidence *e, const struct witnessed *worst)
+{
+    return !e->is_reached_from_here &&
+           (worst == NULL || (worst->finding.cause != CAUSE_ACCEPTED &&
+                              worst->finding.passed + worst->finding.clients_served == 0));
+}
+
 static struct service_verdict announced(const struct evidence *e, const struct witnessed *worst,
                                         struct arena *a)
 {
@@ -333,15 +351,14 @@ static struct service_verdict announced(const struct evidence *e, const struct w
 
     if (e->defect != NULL)
         return broken(e, " does not answer", e->defect, a);
+    if (e->needs_ports && is_unserved(e, worst))
+        return broken(e, " does not answer", e->portless, a);
+    if (e->stranded != NULL && is_unserved(e, worst))
+        return broken(e, " is announced, but none of its Pods serves", e->stranded, a);
     if (e->failing != NULL && e->lacks_serving)
         return broken(e, " is announced, but none of its Pods serves", e->failing, a);
     if (is_starting(e, worst)) {
-        v = unharmed(
-            e,
-            e->failing != NULL
-                ? (struct ending){.end = ", but one of its Pods is failing", .problem = e->failing}
-                : (struct ending){.end = ", and its Pods are starting", .problem = e->starting},
-            a);
+        v = unharmed(e, unready_ending(e), a);
         v.is_starting = true;
         return v;
     }
@@ -373,6 +390,9 @@ static void add_notes(struct service_verdict *v, const struct evidence *e, struc
 {
     if (v->is_starting && e->not_from_here != NULL)
         add_note(v, "This machine cannot connect yet");
+    if (e->may_await_own_ip && v->problem == e->no_endpoints)
+        add_note(v, "If these Pods need the Service's IP to become ready, set "
+                    "publishNotReadyAddresses: true on the Service");
     if (v->state != SERVICE_DEGRADED) /* the one probe of a port may have been unlucky */
         add_note(v, e->unused_ports);
     if (v->announced && v->state != SERVICE_HEALTHY && e->source_ranges != NULL &&

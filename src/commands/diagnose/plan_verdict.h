@@ -19,7 +19,7 @@ const char *service_state_name(enum service_state state); /* "untested" */
 /* A possible cause, which counts only if a probe fails in that way. */
 struct suspect {
     const struct problem *problem;
-    enum { IF_UNRESOLVED, IF_REFUSED, IF_BLOCKED, IF_PORT_FAILS } when;
+    enum { IF_UNRESOLVED, IF_REFUSED, IF_REJECTED, IF_BLOCKED, IF_PORT_FAILS } when;
     uint16_t port; /* 0: any */
     struct suspect *next;
 };
@@ -45,10 +45,15 @@ struct evidence {
     /* From its Pods and their nodes. */
     const struct problem *starting;       /* a published endpoint does not serve yet */
     const struct problem *failing;        /* a published Pod crashes, or cannot start */
+    const struct problem *overdue;        /* all such Pods have been unready for too long */
+    const struct problem *stranded;       /* all are only published, and their nodes are lost */
     bool lacks_serving;                   /* all endpoints are only published */
     bool lacks_endpoints;                 /* none is ready or serving */
     const struct problem *idle;           /* its workload is scaled to zero */
     const struct problem *no_endpoints;   /* why no endpoint is ready */
+    bool may_await_own_ip;                /* its Pods may need publishNotReadyAddresses */
+    const struct problem *portless;       /* its own EndpointSlices have no ports */
+    bool needs_ports;                     /* then nothing can be served */
     const struct problem *defect;         /* why all connections to some port must fail */
     const struct problem *partial_defect; /* why some connections must fail */
     const struct problem *doubt;          /* why clients may fail although a probe succeeds */
@@ -77,6 +82,7 @@ struct evidence {
     bool is_reached_from_here;           /* it could connect */
     const struct problem *not_from_here; /* what it saw, if it could not; the rest requires this */
     struct ip unreached_ip;
+    bool is_refused_here;
     const struct problem *own_cause; /* why it could not, if that is certain */
     bool is_near;                    /* it is in the subnet of a node */
 };

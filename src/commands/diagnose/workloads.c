@@ -368,3 +368,62 @@ const char *workload_pod_problem(const json_t *pod, struct arena *a)
         return arena_printf(a, "is not ready (%s)", workload_text(ready, "message"));
     return problem != NULL ? problem : "is not ready";
 }
+
+bool workload_has_ended(const json_t *pod)
+{
+    const char *phase = workload_text(pod, "status.phase");
+
+    return workload_at(pod, "metadata.deletionTimestamp") != NULL || str_eq(phase, "Succeeded") ||
+           str_eq(phase, "Failed");
+}
+
+const struct problem *workload_not_ready(const json_t *pod, struct arena *a)
+{
+    const char *why = workload_pod_problem(pod, a);
+
+    return why != NULL ? PROBLEM(a, POD_NOT_READY, workload_text(pod, "metadata.name"),
+                                 workload_text(pod, "metadata.namespace"), why)
+                       : NULL;
+}
+
+const json_t *workload_worst_pod(const json_t *pods, struct arena *a)
+{
+    const json_t *unready = NULL;
+
+    for (size_t i = 0; i < json_array_size(pods); i++) {
+        const json_t *pod = json_array_get(pods, i);
+
+        if (workload_has_ended(pod) || workload_pod_problem(pod, a) == NULL)
+            continue;
+        if (workload_pod_fails(pod))
+            return pod;
+        unready = unready != NULL ? unready : pod;
+    }
+    return unready;
+}
+
+const char *workload_unready_since(const json_t *pod)
+{
+    const json_t *ready = item_with(workload_at(pod, "status.conditions"), "type", "Ready");
+
+    return str_eq(workload_text(ready, "status"), "True")
+               ? NULL
+               : workload_text(ready, "lastTransitionTime");
+}
+
+int64_t workload_unready_s(const json_t *pod)
+{
+    const char *since = workload_unready_since(pod);
+    int64_t ns;
+
+    if (since == NULL)
+        return -1;
+    return timestamp_parse(&ns, since) && ns / NS_PER_SEC < time(NULL)
+               ? time(NULL) - ns / NS_PER_SEC
+               : 0;
+}
+
+const json_t *workload_named(const json_t *list, const char *name)
+{
+    return item_with(list, "metadata.name", name);
+}

@@ -8,6 +8,7 @@
 
 #include <jansson.h>
 
+#include "model/problem.h"
 #include "plan/plan.h"
 
 enum workload_list {
@@ -55,3 +56,13 @@ bool workload_admits_all(const json_t *policy, const json_t *pod, const struct s
 const char *workload_pod_problem(const json_t *pod, struct arena *a);
 /* Whether a container crashes or cannot start, so that waiting does not help. */
 bool workload_pod_fails(const json_t *pod);
+/* It is being deleted, or its containers will not run again. */
+bool workload_has_ended(const json_t *pod);
+/* workload_pod_problem as a problem; NULL if the Pod is ready. */
+const struct problem *workload_not_ready(const json_t *pod, struct arena *a);
+/* Among the Pods that have not ended, the first that fails, or else the first that is not ready. */
+const json_t *workload_worst_pod(const json_t *pods, struct arena *a);
+/* When the Pod became unready; "" if that is not known, and NULL if it is ready. */
+const char *workload_unready_since(const json_t *pod);
+int64_t workload_unready_s(const json_t *pod); /* the seconds since then, or 0 and -1 */
+const json_t *workload_named(const json_t *list, const char *name); /* or NULL */

@@ -24,10 +24,10 @@ static json_t *box_json(const struct path_box *box)
         if (box->in[i].state != PATH_ABSENT)
             json_array_append_new(links, link_json(&box->in[i], i));
     }
-    return json_pack("{s:o, s:o, s:I, s:I, s:s, s:o}", "title", json_text(box->title), "detail",
-                     json_text(box->detail), "members", (json_int_t)box->members, "ready",
-                     (json_int_t)box->ready, "share", box->share != NULL ? box->share : "", "links",
-                     links);
+    return json_pack("{s:o, s:o, s:I, s:I, s:I, s:s, s:o}", "title", json_text(box->title),
+                     "detail", json_text(box->detail), "members", (json_int_t)box->members, "ready",
+                     (json_int_t)box->ready, "published", (json_int_t)box->published, "share",
+                     box->share != NULL ? box->share : "", "links", links);
 }
 
 static bool is_session_down(const void *source, const char *node, const char *peer)

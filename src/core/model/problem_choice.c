@@ -68,6 +68,7 @@ static const struct {
     [PROBLEM_NODE_WITHOUT_API] = {.blames = NODE},
     [PROBLEM_SPEAKER_NOT_READY] = {.blames = NODE},
     [PROBLEM_OTHER_PROXY] = {.blames = PROXY},
+    [PROBLEM_SLICE_WITHOUT_PORTS] = {.blames = PROXY},
     [PROBLEM_NO_PROXY] = {.blames = PROXY},
     [PROBLEM_PROXY_NOT_READY] = {.blames = PROXY},
     [PROBLEM_NETWORK_POLICY] = {.blames = POLICY},

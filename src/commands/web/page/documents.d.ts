@@ -184,6 +184,8 @@ export interface Box {
   members: number;
   /** How many of them are ready endpoints. */
   ready: number;
+  /** How many get connections without being ready. */
+  published: number;
   /** Of a balanced Service's connections, such as "25%"; or "". */
   share: string;
   links: Link[];

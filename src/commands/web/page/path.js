@@ -21,8 +21,9 @@ const words = ({ state, text, tried, passed }) =>
   [text, tried > 0 && `${passed} of ${tried} succeeded`].filter(Boolean).join(", ") || STATES[state][1];
 
 /** @param {Box} box */
-function known({ members, ready, share }) {
+function known({ members, ready, published, share }) {
   if (share) return h("p.plain", null, icon("plain"), `${share} of connections`);
+  if (published > 0) return h("p.warn", null, icon("warn"), `${members > 1 ? `${published} of ${members} ` : ""}published, but not ready`);
   return ready > 0 && h("p.good", null, icon("good"), ready < members ? `${ready} of ${members} ready` : "ready");
 }
 
