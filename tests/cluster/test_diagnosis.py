@@ -51,6 +51,7 @@ class SetUp:
     spec: dict = dataclasses.field(default_factory=dict)
     pool: str = "home"
     conditions: dict = dataclasses.field(default_factory=dict)
+    has_unready_pod: bool = False
 
 
 ON_THE_LINK = "but its ports were not tested"
@@ -69,6 +70,7 @@ HEALTHY = {
     "unused-second-port": SetUp(ANSWERS, RESET.replace("80", "81"), spec=TWO_PORTS),
     "istio-with-unused-port": SetUp(ANSWERS, RESET, spec=ISTIO),
     "replies-in-a-tunnel": SetUp(UNTOLD, "replies {ip} saddr {address} drop"),
+    "ipvs-with-strict-arp": SetUp(ANSWERS, "give_to_ipvs"),
     "service-opts-out": SetUp(NOT_ASKED, RESET, spec={"annotations": MONITOR_OFF}),
     "pool-opts-out": SetUp(NOT_ASKED, RESET, pool="unwatched"),
     "outside": SetUp("the test was inconclusive", pool="outside"),
@@ -86,12 +88,18 @@ BROKEN = {
     "istio-stops-listening": SetUp("port 81 refuses connections", RESET, then=RESET.replace("80", "81"), spec=ISTIO),
     "other-host": SetUp("but an unknown host", then="give_to_client"),
     "second-node": SetUp("remove the address from the interfaces of that node", then="give_to_node"),
+    "probing-node": SetUp("remove the address from the interfaces of that node", then="give_to_prober"),
     "held": SetUp("is therefore not announced (annotation steellb.io/in-use)", "give_to_client", pool="hold"),
     "not-ready": SetUp("none of its 3 endpoints is ready or serving", conditions={"ready": False, "serving": False}),
     "no-advertisement": SetUp("no L2Advertisement", pool="hidden"),
     "filtered-by-the-switch": SetUp("no host answers for", "filter_at_switch"),
 }
-CASES = {f"{name}-v{family}": (set_up, family, 10 + i) for i, (name, set_up) in enumerate((HEALTHY | BROKEN).items()) for family in (4, 6)}
+# An unready Pod with publishNotReadyAddresses explains none of these.
+PUBLISHED = {"publishNotReadyAddresses": True, "selector": {"app": "db"}}
+BROKEN |= {name + "-unready": dataclasses.replace(set_up, spec=set_up.spec | PUBLISHED, has_unready_pod=True)
+           for name, set_up in BROKEN.items() if not set_up.conditions}
+CASES = {f"{name}-v{family}": (set_up, family, 10 + i) for i, (name, set_up) in enumerate((HEALTHY | BROKEN).items())
+         for family in ((4,) if set_up.has_unready_pod else (4, 6))}
 
 
 def address_of(name):
@@ -139,10 +147,19 @@ class Lab:
     def give_to_client(self, address):
         self.give("client", address)
 
+    def prober_of(self, address):
+        return next(n for n, report in self.reports().items() if any(f["address"] == address for f in report["findings"]))
+
     def give_to_node(self, address):
-        """Not to the one that probes it, which would have no path to it."""
-        asker = next(n for n, report in self.reports().items() if any(f["address"] == address for f in report["findings"]))
-        self.give(next(n for n in NODES if n not in (asker, natural_owner(address, NODES))), address)
+        self.give(next(n for n in NODES if n not in (self.prober_of(address), natural_owner(address, NODES))), address)
+
+    def give_to_prober(self, address):
+        self.give(self.prober_of(address), address)
+
+    def give_to_ipvs(self, address):
+        for name in NODES:
+            self.net.run(name, "sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=1")
+            self.net.run(name, "ip", "addr", "add", address, "dev", "lo")
 
     def filter_at_switch(self, address):
         match = f"arp saddr ip {address}"
@@ -191,7 +208,10 @@ class Lab:
         if family == 6 and "loadBalancerSourceRanges" in spec:
             spec["loadBalancerSourceRanges"] = ["2001:db8:7::/48"]
         made = self.plane.admin.create(service(name, **spec))
-        self.plane.admin.create(endpoints(name, NODES, **set_up.conditions))
+        pods = endpoints(name, NODES, **set_up.conditions)
+        if set_up.has_unready_pod:
+            pods["endpoints"][0]["conditions"]["serving"] = False
+        self.plane.admin.create(pods)
         self.plane.admin.set_status(made, {"loadBalancer": {"ingress": [{"ip": address_of(name)}]}})
 
 
@@ -235,6 +255,10 @@ def test_broken(lab, name):
         assert len(answer["summary"]["cause"].split()) <= 30
     verdict = lab.until_verdict("viewer", name, CASES[name][0].verdict)["verdict"]
     assert verdict in json.loads(lab.ask("viewer", "status", "-o", "json").stdout)["problems"]
+    if CASES[name][0].has_unready_pod:
+        def warnings(of):
+            return {e["reason"] for e in lab.plane.admin.list("Event") if e["type"] == "Warning" and e["involvedObject"]["name"] == of}
+        until(lambda: warnings(name) == warnings(name.replace("-unready", "")), PATIENCE, "the same Events", step=0.5)
 
 
 @pytest.mark.parametrize("name", cases_of(HEALTHY))

@@ -80,6 +80,11 @@ CASES = {
                                 "{owner} arrives ip daddr {ip} notrack; add chain inet t raw {{ type filter hook output priority -300; }}; "
                                 "add rule inet t raw ip daddr {ip} notrack"),
 }
+# Each broken path again, with publishNotReadyAddresses and an unready Pod on the third node, which refuses its connections.
+UNREADY = "-unready"
+PLAIN = list(CASES)
+CASES |= {name + UNREADY: dataclasses.replace(case, spec={**case.spec, "publishNotReadyAddresses": True})
+          for name, case in CASES.items() if case.state in ("degraded", "broken")}
 
 
 def facts(name):
@@ -87,7 +92,8 @@ def facts(name):
     ip = f"{CASES[name].subnet}{200 + index}"
     owner = natural_owner(ip, NODES)
     other = next(n for n in NODES if n != owner)
-    return {"ip": ip, "port": 8000 + index, "owner": owner, "other": other, "pod": PODS[4][other]}
+    third = next(n for n in NODES if n not in (owner, other))
+    return {"ip": ip, "port": 8000 + index, "owner": owner, "other": other, "third": third, "pod": PODS[4][other]}
 
 
 def add_pods(net, plane):
@@ -121,7 +127,7 @@ def serve(net, ns, port):
                     peer.settimeout(3)
                     peer.recv(100)
                     peer.sendall(bytes(1200))
-    if port != facts("hung-application")["port"]:
+    if port not in (facts("hung-application" + end)["port"] for end in ("", UNREADY)):
         threading.Thread(target=answer, daemon=True).start()
     return listener
 
@@ -152,6 +158,8 @@ class Lab:
         for e in slice_["endpoints"]:
             e.update(addresses=[PODS[family][e["nodeName"]]], targetRef={"kind": "Pod", "name": "web-" + e["nodeName"]})
             e["conditions"].update(conditions)
+            if name.endswith(UNREADY):
+                e["conditions"]["serving"] = e["nodeName"] != facts(name)["third"]
         self.plane.admin.apply(slice_)
         self.plane.admin.set_status(made, {"loadBalancer": {"ingress": [{"ip": ip}]}})
 
@@ -172,6 +180,9 @@ class Lab:
         for client in clients:
             client.start()
         try:
+            if name.endswith(UNREADY):
+                self.net.run("pod-{third}".format(**facts(name)), "nft",
+                             "add rule inet t arrives tcp dport {port} reject with tcp reset".format(**facts(name)))
             if case.rule:
                 ns, rule = case.rule.format(**facts(name)).split(" ", 1)
                 self.net.run(ns, "nft", f"add rule {'bridge' if ns == 'lan' else 'inet'} t {rule}")
@@ -245,13 +256,21 @@ def verdicts(lab):
         return dict(zip(CASES, threads.map(lab.play, CASES), strict=True))
 
 
-@pytest.mark.parametrize("name", CASES)
+@pytest.mark.parametrize("name", PLAIN)
 def test_the_first_explain_names_the_hop(verdicts, name):
     case, said = CASES[name], verdicts[name]
     print(said["verdict"])
     assert (said["state"], said["status"]) == (case.state, int(case.state in ("degraded", "broken")))
     assert [w for w in case.words if w.format(**facts(name)) not in said["verdict"] + said["summary"]["evidence"]] == []
     assert len(said["summary"]["cause"].split()) <= 30 and bool(said["summary"]["next"]) == (case.state != "healthy")
+
+
+@pytest.mark.parametrize("name", [name for name in PLAIN if name + UNREADY in CASES])
+def test_an_unready_pod_hides_no_broken_hop(verdicts, name):
+    plain, published = ((said["state"], said["status"], said["summary"]["code"]) for said in (verdicts[name], verdicts[name + UNREADY]))
+    if name == "firewall-rejects":  # its code depends on the node's limit for ICMP errors
+        plain, published = plain[:2], published[:2]
+    assert published == plain, verdicts[name + UNREADY]["verdict"]
 
 
 # IP, a rule of the router, arguments of `publish`, state, words
@@ -269,10 +288,15 @@ ALONE = {
 }
 
 
-def test_the_machine_that_runs_explain_is_the_only_client(lab):
+@pytest.fixture(scope="module")
+def client_with_kubectl(lab):
     lab.net.veth("client", "eth1", "plane", "client")
     lab.net.run("plane", "ip", "link", "set", "client", "master", "mgmt")
     address(lab.net, "client", "eth1", "192.0.2.50/24")
+
+
+@pytest.mark.usefixtures("client_with_kubectl")
+def test_the_machine_that_runs_explain_is_the_only_client(lab):
     lab.net.bridge("client", "docker7")
     lab.net.run("client", "ip", "route", "add", ALONE["docker"][0], "dev", "docker7")
     for name, (ip, rule, more, _, _) in ALONE.items():
@@ -289,6 +313,19 @@ def test_the_machine_that_runs_explain_is_the_only_client(lab):
     assert [e["message"] for e in lab.plane.admin.list("Event") if e["type"] == "Warning" and e["involvedObject"]["name"] in quiet] == []
     assert [a for name in NODES for a in ask(f"{lab.net.folder}/{name}.sock")["asking"]
             if a["cause"] in ("silent", "refused", "degraded") and a["address"] in [ALONE[n][0] for n in quiet]] == []
+
+
+@pytest.mark.usefixtures("client_with_kubectl")
+def test_a_connection_outranks_the_declared_ports(lab):
+    """The speakers cannot probe a Service with source ranges."""
+    made = lab.plane.admin.create({"apiVersion": "v1", "kind": "Pod",
+                                   "metadata": {"name": "declares", "namespace": "default", "labels": {"app": "declares"}},
+                                   "spec": {"containers": [{"name": "web", "image": "web", "ports": [{"containerPort": 3000}]}]}})
+    lab.plane.admin.set_status(made, {"conditions": [{"type": "Ready", "status": "True"}]})
+    lab.publish("limited", "198.18.0.6", facts("healthy")["port"], loadBalancerSourceRanges=["198.18.1.0/24"])
+    lab.plane.admin.patch("Service", "limited", {"spec": {"selector": {"app": "declares"}}}, "default")
+    until(lambda: lab.explain("limited", "yes")["summary"]["code"] == "target-port", PATIENCE, "the doubt of a viewer", step=0.5)
+    until(lambda: lab.explain("limited", ns="client")["state"] == "healthy", PATIENCE, "the connection counts")
 
 
 def test_a_bridge_of_the_node_overlaps_the_subnet_of_the_client(lab):
