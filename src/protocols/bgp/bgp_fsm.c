@@ -22,7 +22,7 @@
  *   Active
  *   OpenSent     acceptable OPEN                    OpenConfirm  send KEEPALIVE, stop dialling
  *   OpenSent     connection lost                    Active       start ConnectRetry
- *   OpenSent     hold timer                         Active       NOTIFICATION, close, ConnectRetry
+ *   OpenSent     hold timer                         Active       close, start ConnectRetry
  *   OpenConfirm  KEEPALIVE                          Established  BGP_DO_UP
  *   OpenConfirm  connection lost                    Idle         start the idle hold
  *   Established  KEEPALIVE, UPDATE, ROUTE-REFRESH   Established  restart the hold timer
@@ -717,11 +717,12 @@ static void hold_expired(struct bgp_fsm *f, struct mono now, enum bgp_side c)
         bgp_fsm_fail(f, now, c, &e, why);
         return;
     }
-    /* This counts as a lost connection, because an idle hold would refuse the router's dials. */
+    /* This counts as a lost connection, because an idle hold would refuse the router's dials.
+     * A busy BIRD would read a NOTIFICATION later, and then refuse us for a minute. */
     snprintf(why, sizeof(why), "no OPEN within %u s", hold_of(conn));
     bgp_fsm_expect_open(f, 2 * (int64_t)hold_of(conn));
     bgp_fsm_set_error(f, c, BGP_WHY_OTHER, why);
-    bgp_fsm_close(f, now, c, &e);
+    bgp_fsm_close(f, now, c, NULL);
     bgp_fsm_conn_ended(f, now, c, BGP_PHASE_OPEN_SENT, BGP_ENDED_BY_TCP);
 }
 

@@ -100,7 +100,7 @@ static void test_table(void **state)
          "peer sent 0x0602 (administrative shutdown): maintenance"},
         {"notification in OpenConfirm", CONFIRM, "out:cease", "out:close Idle", NULL},
         {"notification in Established", UP, "out:cease", "out:down out:close Idle", NULL},
-        {"hold in OpenSent", OPEN_SENT "wait=9", "wait=1", "out:4/0 out:close Active",
+        {"hold in OpenSent", OPEN_SENT "wait=9", "wait=1", "out:close Active",
          "no OPEN within 10 s"},
         {"hold in OpenConfirm", CONFIRM, "stall=90 tick", "out:4/0 out:close Idle",
          "no message within the hold time of 90 s"},
@@ -132,7 +132,7 @@ static void test_wait_for_open(void **state)
 {
     static const struct row rows[] = {
         {"no OPEN is followed by a dial", OPEN_SENT "wait=10", "wait=1", "dial Connect", NULL},
-        {"... which waits twice as long", NO_OPEN "wait=19", "wait=1", "out:4/0 out:close Active",
+        {"... which waits twice as long", NO_OPEN "wait=19", "wait=1", "out:close Active",
          "no OPEN within 20 s"},
         {"... and the router may still dial", NO_OPEN "wait=20", "accept", "in:open OpenSent",
          NULL},
@@ -141,9 +141,9 @@ static void test_wait_for_open(void **state)
         {"... at the first attempt from then on",
          NO_OPEN "wait=15 out:open out:keepalive reset connected", "wait=29", "", NULL},
         {"a prompt OPEN shortens the wait again", NO_OPEN "out:open out:keepalive reset connected",
-         "wait=10", "out:4/0 out:close Active", "no OPEN within 10 s"},
+         "wait=10", "out:close Active", "no OPEN within 10 s"},
         {"the wait is limited", NO_OPEN "stall=200 out:open out:keepalive reset connected",
-         "stall=240 tick", "out:4/0 out:close Active", "no OPEN within 240 s"},
+         "stall=240 tick", "out:close Active", "no OPEN within 240 s"},
     };
 
     (void)state;
