@@ -90,7 +90,7 @@ def test_a_false_death_leaves_no_trace(site):
     until_given_back(site, len(connections))
     site.steer("oak")
     with transfers(bulk), busy(chatty + once):
-        until(lambda: liberal_entries(site, "oak") + liberal_entries(site, "fir") == 0, 90, "the window checks are on again", step=1)
+        until(lambda: (liberal_entries(site, "oak"), liberal_entries(site, "fir")) == (0, len(idle)), 90, "window checks", step=1)
         time.sleep(1)
     assert broken(idle, 200000) == 0
     assert "steellb_freeze" not in site.net.run("oak", "nft", "list", "tables") + site.net.run("fir", "nft", "list", "tables")

@@ -28,14 +28,8 @@ static struct tcp_entry own_entry(struct tcp_entry taken, const struct handoff_f
     return taken;
 }
 
-/* Without packets in flight, a new entry learns the windows correctly. A first burst can exceed
- * them, which costs a retransmission. With NAT it would cause a reset. */
-static void tighten(struct mnl_socket *nl, const struct tcp_entry *own)
-{
-    if (!own->lacks_scales && flow_end_eq(own->from, own->new_from))
-        (void)tcp_entry_change(nl, tcp_entry_write_strict, own); /* otherwise it stays learning */
-}
-
+/* The new entry is liberal even if no packet has passed. One side may be waiting to retransmit, and
+ * the other would then acknowledge more than the entry has seen. */
 static enum handoff_result give_back(const struct tcp_windows *w, const struct handoff_flow *f,
                                      const struct handoff_request *q)
 {
@@ -56,10 +50,9 @@ static enum handoff_result give_back(const struct tcp_windows *w, const struct h
         (void)tcp_entry_change(w->nl, tcp_entry_write_bypass, &bypass);
         return HANDOFF_KERNEL;
     }
-    if (taken.has_original_ack || taken.has_reply_ack || taken.stage != TCP_SETTLED)
-        return HANDOFF_RETURNED;
-    tighten(w->nl, &own);
-    return HANDOFF_RETURNED_IDLE;
+    return taken.has_original_ack || taken.has_reply_ack || taken.stage != TCP_SETTLED
+               ? HANDOFF_RETURNED
+               : HANDOFF_RETURNED_IDLE;
 }
 
 void give_back_all(struct tcp_windows *w, const struct handoff_request *q)

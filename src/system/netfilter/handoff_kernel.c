@@ -148,7 +148,8 @@ static void list_entry(void *arg, const struct nlmsghdr *message)
     else if (!return_marks_describe(l->request->returns, &e, &f.via) || e.has_zone ||
              e.is_offloaded)
         f.result = HANDOFF_MARKED;
-    else if (!e.is_liberal && tcp_entry_change(l->nl, tcp_entry_write_liberal, &e) < 0)
+    else if ((!e.is_liberal || e.stage != TCP_SETTLED) &&
+             tcp_entry_change(l->nl, tcp_entry_write_liberal, &e) < 0)
         f.result = HANDOFF_KERNEL;
     if (l->counts[f.result == HANDOFF_OK]++ < HANDOFF_LIST_MAX)
         handoff_flow_write(l->reply, &f);

@@ -206,7 +206,8 @@ void tcp_entry_write_delete(struct netlink_writer *w, const struct tcp_entry *e)
 void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e)
 {
     begin(w, IPCTNL_MSG_CT_NEW, 0, e);
-    put_flags(w, e, false, IP_CT_TCP_FLAG_BE_LIBERAL, 0);
+    put_flags(w, &(struct tcp_entry){.stage = TCP_SETTLED}, false, IP_CT_TCP_FLAG_BE_LIBERAL,
+              STAGE_BIT);
 }
 
 void tcp_entry_write_tag(struct netlink_writer *w, const struct tcp_entry *e)
@@ -245,13 +246,17 @@ void tcp_entry_write_strict(struct netlink_writer *w, const struct tcp_entry *e)
 /* The kernel translates packets only if it has derived the reply tuple from NAT attributes. */
 void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e)
 {
+    struct tcp_entry made = *e;
+
     begin(w, IPCTNL_MSG_CT_NEW, NLM_F_CREATE | NLM_F_EXCL, e);
     put_tuple(w, CTA_TUPLE_REPLY, e->to, e->from);
     if (!flow_end_eq(e->to, e->new_to))
         put_nat(w, CTA_NAT_DST, e->new_to);
     if (!flow_end_eq(e->from, e->new_from))
         put_nat(w, CTA_NAT_SRC, e->new_from);
-    put_flags(w, e, true, liberal_flags(e), TAG_BIT | STAGE_BIT);
+    /* With SACK, an ACK fits only if the entry has seen all data that its sender holds. */
+    made.stage = e->stage == TCP_SETTLED ? TCP_SETTLED : TCP_LEARNING;
+    put_flags(w, &made, true, liberal_flags(e) | IP_CT_TCP_FLAG_SACK_PERM, TAG_BIT | STAGE_BIT);
     put_number(w, CTA_TIMEOUT, e->expires_s);
     put_number(w, CTA_STATUS, IPS_SEEN_REPLY | IPS_ASSURED | IPS_CONFIRMED);
     if (e->mark != 0)

@@ -47,7 +47,7 @@ bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload);
  * `to`. */
 void tcp_entry_write_get(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_delete(struct netlink_writer *w, const struct tcp_entry *e);
-void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e);
+void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e); /* for good */
 void tcp_entry_write_tag(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_timeout(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_unheard(struct netlink_writer *w,
@@ -55,7 +55,7 @@ void tcp_entry_write_unheard(struct netlink_writer *w,
 /* Writes the stage and the timeout, and makes the entry liberal. */
 void tcp_entry_write_stage(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_strict(struct netlink_writer *w, const struct tcp_entry *e); /* and settled */
-/* The new entry is liberal, because it has not seen the handshake. */
+/* The new entry is liberal, because it has not seen the handshake. An unsettled one is learning. */
 void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e);
 /* A bypass passes the packets from `from` to `to` with the source NAT of the entry, but does not
  * claim their replies. A SYN replaces it, and a full table evicts it. Its reply tuple leads from

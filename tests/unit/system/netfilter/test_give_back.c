@@ -91,22 +91,18 @@ static void the_old_entry_returns_with_its_port_mark_scales_and_tag(void **state
     assert_int_equal(lab_step(SHADOW_ADOPT), HANDOFF_OK);
 }
 
-static void an_idle_connection_is_checked_again_at_once(void **state)
+/* The client retransmits one segment, and the Pod acknowledges more than that. */
+static void a_silent_connection_may_have_data_in_flight(void **state)
 {
     lab_begin(state);
     adopt();
     assert_int_equal(give_back(), HANDOFF_RETURNED_IDLE);
     assert_true(lab_passes(lab.source, lab.pod, ACK) && lab_passes(lab.pod, lab.source, ACK));
-    assert_false(lab_passes(lab.source, lab.pod, ACK | OUT_OF_WINDOW));
+    assert_true(lab_passes(lab.pod, lab.source, ACK | OUT_OF_WINDOW));
 }
 
-static void an_idle_entry_with_nat_or_without_scales_stays_liberal(void **state)
+static void an_entry_without_scales_stays_liberal(void **state)
 {
-    lab_begin(state);
-    lab_open(lab.source, lab.pod, lab.remapped, lab.pod);
-    adopt_opened();
-    assert_int_equal(give_back(), HANDOFF_RETURNED_IDLE);
-    assert_true(own().is_liberal);
     lab_begin(state);
     for (int i = 0; i < 2; i++) /* conntrack picks it up */
         assert_true(lab_passes(lab.source, lab.pod, ACK) && lab_passes(lab.pod, lab.source, ACK));
@@ -351,6 +347,31 @@ static void evidence_from_before_a_second_adoption_does_not_count(void **state)
     assert_true(entry().is_liberal);
 }
 
+/* A hand-off can be undone, and the entries have then missed packets. */
+static void evidence_from_before_a_hand_off_does_not_count(void **state)
+{
+    struct handoff_flow offered;
+
+    loosen(state);
+    look_up(HANDOFF_RETURNED);
+    assert_true(exchanges(0));
+    look_up(HANDOFF_OK);
+    assert_true(exchanges(0));
+    (void)lab_request(
+        (struct handoff_request){.step = HANDOFF_LIST, .ips = {&lab.service.ip, 1, 1}}, &offered,
+        1);
+    look_up(HANDOFF_OK);
+    assert_true(entry().is_liberal);
+    lab_begin(state);
+    adopt();
+    (void)give_back();
+    assert_true(lab_passes(lab.source, lab.pod, ACK) && lab_passes(lab.pod, lab.source, ACK));
+    (void)lab_step(SHADOW_VERIFY);
+    assert_int_equal(lab_step(HANDOFF_TAKE), HANDOFF_OK);
+    assert_int_equal(lab_step(HANDOFF_UNDO), HANDOFF_OK);
+    assert_int_equal(own().stage, TCP_LEARNING);
+}
+
 static void an_idle_entry_still_expires(void **state)
 {
     loosen(state);
@@ -391,8 +412,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_old_entry_returns_with_its_port_mark_scales_and_tag),
-        TEST(an_idle_connection_is_checked_again_at_once),
-        TEST(an_idle_entry_with_nat_or_without_scales_stays_liberal),
+        TEST(a_silent_connection_may_have_data_in_flight),
+        TEST(an_entry_without_scales_stays_liberal),
         TEST(packets_during_an_earlier_adoption_count_too),
         TEST(only_a_claim_for_an_open_connection_gives_it_back),
         TEST(a_reused_source_port_gets_no_old_connection),
@@ -407,6 +428,7 @@ int main(void)
         TEST(an_entry_that_has_missed_packets_learns_the_new_windows),
         TEST(an_entry_that_loses_track_again_starts_over),
         TEST(evidence_from_before_a_second_adoption_does_not_count),
+        TEST(evidence_from_before_a_hand_off_does_not_count),
         TEST(an_idle_entry_still_expires),
         TEST(a_closing_entry_keeps_its_short_timeout),
         TEST(the_clients_next_connection_is_not_replaced),
