@@ -160,6 +160,15 @@ def test_invalid_values_are_an_error(edit, place, values):
 
 
 @pytest.mark.parametrize("place", PLACES)
+def test_a_later_document_of_the_values_is_read_too(edit, place):
+    """Helm merges them."""
+    first = "replicas: 1\n---\n"
+    for result in edit(PLACES[place](first + VALUES), PLACES[place](first + VALUES + "image: [a\n")):
+        assert result.status == 2
+    assert edit(PLACES[place](first + VALUES), PLACES[place](first + VALUES.replace("2.5", "2.99")))[0].status == 3
+
+
+@pytest.mark.parametrize("place", PLACES)
 @pytest.mark.parametrize("values", ["replicas: 1\n", "Type: AWS::ElasticLoadBalancingV2::LoadBalancer\n"], ids=["plain", "word"])
 def test_invalid_values_without_a_load_balancer_stop_nothing(edit, place, values):
     assert [result.status for result in edit(PLACES[place](values), PLACES[place](values + "image: [a\n"))] == [0, 0]

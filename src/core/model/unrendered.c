@@ -88,13 +88,18 @@ static void add_request(struct unrendered *u, struct value_request request)
 static void search_embedded(struct search *s, const char *text)
 {
     CLEANUP(yaml_reader_freep) struct yaml_reader *r = yaml_reader_new("", text, strlen(text));
-    CLEANUP(yaml_doc_done) struct yaml_doc doc = {0};
     CLEANUP(err_done) struct err err = {0};
 
     yaml_reader_defer_doubled_keys(r);
     s->embedded++;
-    if (yaml_reader_next(r, &doc, &err) > 0 && json_is_object(doc.value))
-        search_value(s, "", doc.value);
+    for (;;) {
+        CLEANUP(yaml_doc_done) struct yaml_doc doc = {0};
+
+        if (yaml_reader_next(r, &doc, &err) <= 0)
+            break;
+        if (json_is_object(doc.value))
+            search_value(s, "", doc.value);
+    }
     s->embedded--;
 }
 

@@ -85,12 +85,17 @@ static void search(json_t *to, json_t *value, unsigned embedded);
 static void search_text(json_t *to, const char *text, unsigned embedded)
 {
     CLEANUP(yaml_reader_freep) struct yaml_reader *r = yaml_reader_new("", text, strlen(text));
-    CLEANUP(yaml_doc_done) struct yaml_doc doc = {0};
     CLEANUP(err_done) struct err err = {0};
 
     yaml_reader_defer_doubled_keys(r);
-    if (yaml_reader_next(r, &doc, &err) > 0 && json_is_object(doc.value))
-        search(to, doc.value, embedded + 1);
+    for (;;) {
+        CLEANUP(yaml_doc_done) struct yaml_doc doc = {0};
+
+        if (yaml_reader_next(r, &doc, &err) <= 0)
+            return;
+        if (json_is_object(doc.value))
+            search(to, doc.value, embedded + 1);
+    }
 }
 
 static bool names_a_kind(const char *text)

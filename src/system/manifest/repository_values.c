@@ -42,14 +42,18 @@ static void check_values(const struct search *s, const char *key, const char *te
                          unsigned embedded)
 {
     CLEANUP(yaml_reader_freep) struct yaml_reader *r = yaml_reader_new(key, text, strlen(text));
-    CLEANUP(yaml_doc_done) struct yaml_doc doc = {0};
     CLEANUP(err_done) struct err err = {0};
+    int result;
 
     yaml_reader_defer_doubled_keys(r);
-    if (yaml_reader_next(r, &doc, &err) < 0)
-        report(s, text, &err);
-    else
+    do { /* Helm merges all documents */
+        CLEANUP(yaml_doc_done) struct yaml_doc doc = {0};
+
+        result = yaml_reader_next(r, &doc, &err);
         search_members(s, doc.value, embedded + 1);
+    } while (result > 0);
+    if (result < 0)
+        report(s, text, &err);
 }
 
 static void search_members(const struct search *s, json_t *value, unsigned embedded)
