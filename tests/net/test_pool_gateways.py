@@ -4,10 +4,12 @@ import itertools
 import os
 import re
 import socket
+import time
 
 import pytest
 
 from lab import lan, netns
+from lab.bgp import bgp_peer
 from lab.folder import NAMESPACE, PATIENCE, l2_advertisement, pool
 from lab.forwarding import VIPS, broken
 from lab.netns import InNamespace, until
@@ -151,6 +153,33 @@ def test_a_link_keeps_its_mark(site):
     assert (unheard(connections), broken(connections)) == (0, 0) and traces(site) == complete
     site.api.delete("l2advertisements", "dmz5", NAMESPACE)
     until(lambda: "via 198.51.100.65" in site.ip("oak", "route show table all"), PATIENCE, "the freed mark")
+
+
+def test_the_rules_of_another_installation_stay(site):
+    site.use_gateways()
+    site.start()
+    until_served(site)
+    site.kill()
+    complete = traces(site)
+    site.use_gateways("198.18.0.77")
+    site.start(flags=["--lb-class=example.com/other"])
+    until_event(site, "gatewayUnusable", "another SteelLB process")
+    assert traces(site) == complete and site.serves_far() == [True, True]
+
+
+def test_a_new_speaker_waits_for_its_sessions_before_it_changes_a_route(site):
+    """Its predecessor may have known that a router is dead. The wait ends after 15 s."""
+    site.use_bgp()
+    site.start(flags=["--return-path"])
+    until_served(site)
+    site.kill()
+    site.api.put("bgppeers", annotated(bgp_peer("dead", "198.18.0.77"), **{"return": "same-way"}))
+    began = time.monotonic()
+    site.start(flags=["--return-path"])
+    site.until_members("oak")
+    until(lambda: len(site.whole_status("oak")["bgp"]["peers"]) == 3, PATIENCE, "the peers")
+    assert site.serves_far() == [True, True] or time.monotonic() - began > 15
+    assert "198.18.0.77" not in site.ip("oak", "route show table 17900") or time.monotonic() - began > 15
 
 
 def test_a_link_local_gateway(site):

@@ -158,7 +158,8 @@ void returns_renew(struct peering *peering)
     if (peering->cfg == NULL)
         return;
     if (peering->options.return_path && peering->options.returns != NULL) {
-        l.items = routes = xcalloc(2 * peering->peer_count + 1, sizeof(*routes));
+        routes = xcalloc(2 * peering->peer_count + 1, sizeof(*routes));
+        l.items = routes;
         add_routes(peering, &l, RETURN_CERTAIN);
         add_routes(peering, &l, RETURN_DOUBTFUL);
         add_routes(peering, &l, RETURN_SPARE);
