@@ -540,6 +540,28 @@ static void a_failed_release_asks_the_peer_again(void **state)
     assert_int_equal(lab.messages, 1);
 }
 
+static void a_reply_for_a_forgotten_connection_is_ignored(void **state)
+{
+    struct handoff_flow other;
+
+    (void)state;
+    open_one();
+    other = lab.message;
+    other.client.port++;
+    reply_from(POD, other, HANDOFF_KNOWN);
+    assert_false(asks());
+}
+
+static void each_tick_asks_for_the_next_one_while_a_message_is_under_way(void **state)
+{
+    (void)state;
+    open_one();
+    for (int i = 0; i < 10; i++) {
+        lab.now = mono_add(lab.now, STEP_MS * NS_PER_MS);
+        assert_true(mono_before(lab.now, shadow_entry_tick(&lab.entry, lab.now)));
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -566,6 +588,8 @@ int main(void)
         TEST(an_adopted_entry_is_released_within_a_second_of_its_lookup),
         TEST(a_late_reply_releases_nothing),
         TEST(a_failed_release_asks_the_peer_again),
+        TEST(a_reply_for_a_forgotten_connection_is_ignored),
+        TEST(each_tick_asks_for_the_next_one_while_a_message_is_under_way),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

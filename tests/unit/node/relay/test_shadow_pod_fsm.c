@@ -562,6 +562,31 @@ static void a_new_speaker_gives_back_what_its_predecessor_has_adopted(void **sta
     ask_to_give_back(claim(flow(1, 1)));
 }
 
+static void a_repeated_shadow_does_not_end_the_token(void **state)
+{
+    const struct handoff_flow f = claim(adopt_one());
+
+    (void)state;
+    hear(ENTRY, flow(1, 1));
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_KNOWN), 1);
+    ask_to_give_back(f);
+}
+
+/* It would otherwise send this client's data to the other one. */
+static void a_give_back_replaces_the_shadow_of_another_client(void **state)
+{
+    const struct handoff_flow f = claim(adopt_one());
+
+    (void)state;
+    (void)protect(ENTRY, flow(2, 1));
+    ask_to_give_back(f);
+    answer(HANDOFF_RETURNED);
+    declare(ENTRY, SHADOW_PEER_DEAD);
+    assert_true(asks());
+    assert_int_equal(lab.work.count, 1);
+    assert_true(handoff_flow_is_same(&lab.work.flows[0], &f));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -597,6 +622,8 @@ int main(void)
         TEST(a_token_ends_after_a_second_and_with_the_next_adoption),
         TEST(a_shadow_is_no_claim_whatever_its_result),
         TEST(a_new_speaker_gives_back_what_its_predecessor_has_adopted),
+        TEST(a_repeated_shadow_does_not_end_the_token),
+        TEST(a_give_back_replaces_the_shadow_of_another_client),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

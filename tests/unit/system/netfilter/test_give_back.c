@@ -408,6 +408,34 @@ static void the_clients_next_connection_is_not_replaced(void **state)
     assert_false(entry().is_liberal);
 }
 
+static void an_entry_that_was_never_claimed_is_left_alone(void **state)
+{
+    static const enum handoff_result results[] = {HANDOFF_OK, HANDOFF_RETURNED};
+
+    lab_begin(state);
+    lab_open_at_entry();
+    for (size_t i = 0; i < ARRAY_SIZE(results); i++) {
+        assert_true(exchanges(0));
+        look_up(results[i]);
+        assert_false(lab.needs_thaw || entry().is_liberal);
+    }
+}
+
+static void packets_of_only_one_side_are_no_evidence(void **state)
+{
+    for (int is_pod = 0; is_pod < 2; is_pod++) {
+        loosen(state);
+        look_up(HANDOFF_RETURNED);
+        for (int pass = 0; pass < 2; pass++) {
+            assert_true(is_pod ? lab_passes(lab.pod, lab.source, ACK)
+                               : lab_passes(lab.client, lab.service, ACK));
+            lab_set_timeout(lab.client, lab.service, 100);
+            look_up(HANDOFF_OK);
+            assert_true(entry().is_liberal && has_long_timeout(entry()));
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -432,6 +460,8 @@ int main(void)
         TEST(an_idle_entry_still_expires),
         TEST(a_closing_entry_keeps_its_short_timeout),
         TEST(the_clients_next_connection_is_not_replaced),
+        TEST(an_entry_that_was_never_claimed_is_left_alone),
+        TEST(packets_of_only_one_side_are_no_evidence),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
