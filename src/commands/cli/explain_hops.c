@@ -12,6 +12,7 @@
 #include "model/finding_merge.h"
 #include "model/json_text.h"
 #include "model/problem_choice.h"
+#include "plan/plan_gateways.h"
 #include "plan/plan_setup.h"
 #include "probe/probe_fsm.h"
 
@@ -127,7 +128,10 @@ static const struct problem *certain_cause(const struct testing *t, size_t servi
                                            const struct own_connection *own, bool is_near)
 {
     const struct view v = view_of(t->plan, service, t->arena);
+    const struct problem *advice = plan_gateway_advice(&v, own->ip, own->source, t->arena);
 
+    if (own->result == OWN_ONE_WAY && advice != NULL)
+        return advice;
     if (own->result != OWN_ONE_WAY)
         return own->is_refused ? NULL : setup_inside(&v, own->ip, own->source, t->arena);
     return v.owner == NULL && is_near ? PROBLEM(t->arena, ASYMMETRIC_ROUTING)

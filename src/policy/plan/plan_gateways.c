@@ -49,3 +49,23 @@ const struct problem *plan_gateway_problem(const struct view *v, struct arena *a
     }
     return found;
 }
+
+static struct prefix subnet_of(const struct view *v, struct ip ip)
+{
+    return decide_subnet_at(&v->plan->world, prefix_of(ip, (uint8_t)ip_bits(ip.family)));
+}
+
+const struct problem *plan_gateway_advice(const struct view *v, struct ip ip, struct ip client,
+                                          struct arena *a)
+{
+    const struct pool *p = v->owner != NULL ? snapshot_pool_of(v->plan->cfg, &ip, 1) : NULL;
+    const struct prefix near = subnet_of(v, client);
+
+    if (p == NULL || near.len == 0 || prefix_contains(near, ip) || subnet_of(v, ip).len == 0)
+        return NULL;
+    for (size_t i = 0; i < p->l2_count; i++) {
+        if (p->l2[i].adv->gateways[ip.family == IP_V6].family != IP_NONE)
+            return NULL;
+    }
+    return PROBLEM(a, REPLY_BYPASSES_ROUTER, v->owner, prefix_format(near).s);
+}

@@ -7,3 +7,8 @@
 
 /* From the objects, or else from a report: that of the announcing node comes first. Or NULL. */
 const struct problem *plan_gateway_problem(const struct view *v, struct arena *a);
+
+/* Why the packets after a handshake are lost, if the client is in another subnet of the nodes than
+ * the Layer 2 IP, and the pool has no gateway. Otherwise NULL. */
+const struct problem *plan_gateway_advice(const struct view *v, struct ip ip, struct ip client,
+                                          struct arena *a);
