@@ -142,7 +142,8 @@ def test_a_link_keeps_its_mark(site):
     connections = [site.connect_from(FAR[0], VIPS[0])]
     add_links(site, 5, 6)
     until(lambda: site.rules("oak").count("1791:") == 3, PATIENCE, "three links")
-    assert "via 192.0.2.1" in site.ip("oak", f"route get {FAR[0]} mark 0x2000"), "the mark of the CNI plugin portmap"
+    for mark in "0x2000", "0x1e00", "0x3e00":  # of the CNI plugin portmap, and of Cilium's encryption
+        assert "via 192.0.2.1" in site.ip("oak", f"route get {FAR[0]} mark {mark}")
     add_links(site, 4)
     until_event(site, "gatewayUnusable", "node oak", "198.51.100.65", "limit of 3")
     complete = traces(site)

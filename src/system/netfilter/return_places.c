@@ -85,15 +85,10 @@ static bool fits(const struct return_way *old, bool is_gateway, const struct ret
     return true;
 }
 
-/* A gateway takes the second place last: see return_packet_mark. */
 static size_t find_place(const struct return_way *old, const struct return_way *now,
                          bool is_gateway, const struct return_route *r, enum round round)
 {
-    static const size_t orders[2][RETURN_WAYS_MAX] = {{0, 1, 2}, {0, 2, 1}};
-
-    for (size_t i = 0; i < RETURN_WAYS_MAX; i++) {
-        const size_t place = orders[is_gateway][i];
-
+    for (size_t place = 0; place < RETURN_WAYS_MAX; place++) {
         if (now[place].ifindex == 0 && fits(&old[place], is_gateway, r, round))
             return place;
     }

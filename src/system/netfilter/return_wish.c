@@ -17,13 +17,13 @@ uint32_t return_connection_mark(size_t place)
     return (uint32_t)(place + 1) << 12;
 }
 
-/* The CNI plugin portmap sets 0x2000 on packets to local Pods. They must not go to a gateway. */
+/* Our bits are also in portmap's 0x2000 and in Cilium's 0x1e00 for WireGuard. A gateway comes
+ * before the routes to Pods and nodes, so it must not get those packets. */
 uint32_t return_packet_mark(size_t place, bool is_gateway)
 {
-    enum { PORTMAP = 0x2000, NOT_PORTMAP = 0x40 };
-    const uint32_t mark = return_connection_mark(place);
+    enum { GATEWAY = 0x40 };
 
-    return is_gateway && mark == PORTMAP ? mark | NOT_PORTMAP : mark;
+    return return_connection_mark(place) | (is_gateway ? GATEWAY : 0);
 }
 
 const struct return_way *return_way_at(const struct return_wish *w, size_t place, struct ip ip)

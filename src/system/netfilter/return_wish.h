@@ -38,7 +38,7 @@ static inline size_t return_family_index(enum ip_family family)
 bool return_wish_is_empty(const struct return_wish *w);
 
 uint32_t return_connection_mark(size_t place);
-/* The mark of the replies is that of their connection, with one exception. */
+/* The mark of the replies is that of their connection, with one more bit for a gateway. */
 uint32_t return_packet_mark(size_t place, bool is_gateway);
 
 /* The following functions accept NULL for a wish without ways. */

@@ -57,10 +57,10 @@ static void gateways_on_one_link(void **state)
     before.ways[0][0] = (struct return_way){.ifindex = 1, .routers = &kept, .router_count = 1};
     w = assign(&before, RETURN_GATEWAYS, r, 3, a);
     assert_int_equal(return_place_via(&w, IP(101, 7), IP(1, 2)), 0);
-    assert_int_equal(return_place_via(&w, IP(100, 7), IP(1, 1)), 2);
-    assert_int_equal(return_place_via(&w, IP(102, 7), IP(1, 1)), 2);
+    assert_int_equal(return_place_via(&w, IP(100, 7), IP(1, 1)), 1);
+    assert_int_equal(return_place_via(&w, IP(102, 7), IP(1, 1)), 1);
     assert_int_equal(return_place_via(&w, IP(101, 7), IP(1, 1)), RETURN_WAYS_MAX);
-    assert_ptr_equal(return_way_of_mark(&w, IP(100, 7), 0x3010), &w.ways[0][2]);
+    assert_ptr_equal(return_way_of_mark(&w, IP(100, 7), 0x2010), &w.ways[0][1]);
     assert_null(return_way_of_mark(&w, IP(100, 7), 0x1000));
     assert_null(return_way_of_mark(&w, IP(100, 7), 0x10));
 }
