@@ -19,16 +19,6 @@ static const char *obstacle_on(const struct speaker_report *r)
     return !str_empty(r->protection_obstacle) ? r->protection_obstacle : NULL;
 }
 
-/* Such connections have a conntrack mark, which an adoption cannot carry over. */
-static const char *peer_with_return(const struct snapshot *cfg)
-{
-    for (size_t i = 0; cfg != NULL && i < cfg->peer_count; i++) {
-        if (cfg->peers[i].returns_same_way)
-            return cfg->peers[i].name;
-    }
-    return NULL;
-}
-
 static struct survival survival_of(const struct plan *p, bool is_forwarding, struct arena *a)
 {
     const char *earlier = NULL;
@@ -52,13 +42,6 @@ static struct survival survival_of(const struct plan *p, bool is_forwarding, str
     if (earlier != NULL)
         return (struct survival){
             false, arena_printf(a, "may not survive: %s runs an earlier release", earlier)};
-    if (peer_with_return(p->cfg) != NULL)
-        return (struct survival){
-            false,
-            arena_printf(
-                a,
-                "would survive, except those to that node's Pods, or through BGPPeer %s, which has steellb.io/return",
-                peer_with_return(p->cfg))};
     return (struct survival){true, "would survive, except those to that node's Pods"};
 }
 
