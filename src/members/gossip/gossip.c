@@ -589,7 +589,12 @@ static void log_refused(struct gossip_session *s)
 
 static void session_arm(struct gossip_session *s)
 {
-    timer_at(&s->timer, stall_expect(&s->stalls, gossip_deadline(s->fsm), mono_now()));
+    const struct mono now = mono_now();
+
+    if (s->options.resumed != NULL && mono_is_set(s->stalls.due) &&
+        mono_sub(now, s->stalls.due) >= NS_PER_SEC)
+        s->options.resumed(s->options.arg);
+    timer_at(&s->timer, stall_expect(&s->stalls, gossip_deadline(s->fsm), now));
 }
 
 /* Call it after every event of the state machine. A callback may cause another event; its actions

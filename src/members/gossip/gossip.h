@@ -30,6 +30,8 @@ struct gossip_session_options {
     void (*joined)(void *arg, size_t count, size_t expected); /* a join has ended */
     void (*answered)(void *arg);                              /* a seed has answered a ping */
     void (*missed)(void *arg); /* this node was suspected, or has heard nobody for seconds */
+    /* This process was stalled for a second or more. It must not call the session. */
+    void (*resumed)(void *arg);
     /* After a push/pull: the shared bytes of the peer, and their age. */
     void (*shared)(void *arg, struct gossip_part bytes, int64_t age_ns);
     void (*message)(void *arg,

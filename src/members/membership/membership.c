@@ -225,7 +225,7 @@ static void settle(struct membership *m)
     update_self(m, now);
     if (peer_states_update(&m->states, now, &m->self))
         report(m);
-    /* A node may have stood in during a stall, and failed since. No peer is left to report it. */
+    /* As in on_resumed. With fast detection, a shorter stall is enough. */
     if (heard > 0 && m->states.heard == 0 && membership_has_resumed(m, NS_PER_SEC))
         timer_soon(&m->returned);
     timer_at(&m->settle,
@@ -383,6 +383,12 @@ static void on_missed(void *arg)
     if (!roster_is_unsure(m->roster))
         report_return(m);
     settle(m);
+}
+
+/* A node may have stood in and failed since, so the stall is the only sign of it. */
+static void on_resumed(void *arg)
+{
+    report_return(arg);
 }
 
 static void on_shared(void *arg, struct gossip_part bytes, int64_t age_ns)
@@ -675,6 +681,7 @@ static int open_gossip(struct membership *m, struct err *err)
         .joined = on_joined,
         .answered = on_answered,
         .missed = on_missed,
+        .resumed = on_resumed,
         .shared = on_shared,
         .message = on_message,
         .parting = on_parting,

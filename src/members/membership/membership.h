@@ -34,9 +34,10 @@ struct membership_options {
     /* The live nodes, their health or their interfaces have changed. Called once for all changes of
      * a round of the loop, before the loop sleeps. Must not free the membership. */
     void (*changed)(void *arg);
-    /* A member that we had regarded as dead is back, or this node was regarded so. Meanwhile
-     * another node may have announced our addresses, so that hosts still send to it. Called half a
-     * second later, when all know the owners again. May be NULL; must not free the membership. */
+    /* A member that we had regarded as dead is back, or this node may have been regarded so.
+     * Meanwhile another node may have announced our addresses, so that hosts still send to it.
+     * Called half a second later, when all know the owners again. May be NULL; must not free the
+     * membership. */
     void (*returned)(void *arg);
     /* The bytes that another speaker shares (membership_share), and their age. Called before
      * `changed` for a new member. May be NULL; must not free the membership. */
