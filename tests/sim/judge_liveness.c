@@ -128,6 +128,9 @@ static void check_dead_best(const struct circumstances *c, const struct address 
     unsigned live = a->nodes[BGP] & c->attached & c->running & ~router_late_nodes();
     unsigned dead = a->nodes[BGP] & ~c->attached;
 
+    /* Until its proxy has started, a node drops the traffic just as the dead one does. */
+    for (int n = 0; n < cluster_shape()->nodes; n++)
+        live &= proxy_forwards(n) ? ~0U : ~NODE_BIT(n);
     if (live == 0 || (live & ~a->with_med) != 0 || (dead & ~a->with_med) == 0)
         w->dead_best_since = clock_now();
     if (clock_now() - w->dead_best_since > DEAD_BEST_NS)
