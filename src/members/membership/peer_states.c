@@ -126,6 +126,8 @@ bool peer_states_update(struct peer_states *s, struct mono now, const struct sel
             changes = true;
         }
         if (!p->is_watched || (p->health.speaker >= SPEAKER_LEFT && !exists(s, p))) {
+            if (p->is_watched)
+                p->lost = mono_is_set(p->left) ? (struct mono){0} : p->health.gone;
             p->is_watched = false;
             p->health = (struct peer_health){0};
             oldest = former++ == 0 ? p : oldest;

@@ -15,6 +15,7 @@ struct known_node {
     char *name; /* owned */
     struct gossip_addr addr;
     struct mono left; /* unset: it has not left gracefully */
+    struct mono lost; /* of a node that is no longer watched: when its speaker failed, if it did */
     size_t mac_count;
     uint8_t macs[MEMBER_MACS_MAX][MAC_LEN];
     bool is_watched; /* its speaker was heard, and it is still part of the cluster */

@@ -13,6 +13,7 @@
 #define RESTART_NS (10 * NS_PER_SEC)
 #define LOOK_NS (500 * NS_PER_MS)
 #define UNCONFIRMED_NS (2 * NS_PER_SEC) /* a speaker that has started gets this long to connect */
+#define DEFAULT_HOLD_NS (90 * NS_PER_SEC)
 
 void med_failover_init(struct med_failover *f, struct event_base *base, void (*again)(void *arg),
                        void *arg)
@@ -33,6 +34,21 @@ static bool is_wanted(const struct snapshot *cfg)
             return true;
     }
     return false;
+}
+
+/* How long a router can keep the routes of a dead node. */
+static int64_t longest_hold_ns(const struct snapshot *cfg)
+{
+    int64_t longest_ns = 0;
+
+    for (size_t i = 0; i < cfg->peer_count; i++) {
+        const struct peer *p = &cfg->peers[i];
+        const int64_t ns = p->hold_time.set ? p->hold_time.ns : DEFAULT_HOLD_NS;
+
+        if (p->fails_over_by_med && ns > longest_ns)
+            longest_ns = ns;
+    }
+    return longest_ns;
 }
 
 struct search {
@@ -61,7 +77,7 @@ static void note_missing(void *arg, struct gossip_addr addr, bool has_left)
 }
 
 /* Returns what this speaker misses, or NULL. */
-static char *find_missing(const struct membership *m)
+static char *find_missing(const struct membership *m, int64_t hold_ns)
 {
     struct search s = {.peers = membership_peers(m)};
 
@@ -70,6 +86,8 @@ static char *find_missing(const struct membership *m)
 
         if (n->is_watched && n->health.speaker >= SPEAKER_LEFT && !is_restarting(n))
             return xasprintf("the speaker of %s is missing", n->name);
+        if (!n->is_watched && mono_is_set(n->lost) && mono_sub(mono_now(), n->lost) < hold_ns)
+            return xasprintf("a router may still have the routes of %s", n->name);
     }
     membership_each_missing(m, note_missing, &s);
     if (s.missing.family != IP_NONE)
@@ -122,7 +140,7 @@ void med_failover_update(struct med_failover *f, const struct membership *m,
     CLEANUP(xfreep) char *router = wanted ? find_missing_router(f, peering) : NULL;
 
     free(f->obstacle);
-    f->obstacle = wanted && m != NULL ? find_missing(m) : NULL;
+    f->obstacle = wanted && m != NULL ? find_missing(m, longest_hold_ns(cfg)) : NULL;
     if (f->obstacle == NULL)
         f->obstacle = TAKE(router);
     if (wanted && !timer_is_pending(&f->look))
