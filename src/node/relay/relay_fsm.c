@@ -561,12 +561,20 @@ static bool keeps_udp(const struct relay_peer *p, struct mono now)
             (!flaps && mono_sub(now, p->member_since) < UDP_WAIT_NS));
 }
 
+/* Packets must not follow the flows that were learned at it. A crashed peer still serves its own
+ * Pods, so that holds only until the adopted flows are forgotten. */
+static bool is_lost(const struct relay_peer *p)
+{
+    if (p->member == RELAY_MEMBER_CRASHED)
+        return p->has_adopted_flows || p->has_stale_flows;
+    return p->shadow_epoch != 0 && p->member == RELAY_MEMBER_DEAD && !relay_peer_only_seems_dead(p);
+}
+
 static void append_peer(struct relay_order *order, const struct relay_peer *p, struct mono now)
 {
     order->takes_udp[order->count] = p->takes_udp;
     order->keeps_udp[order->count] = keeps_udp(p, now);
-    order->is_lost[order->count] =
-        p->shadow_epoch != 0 && p->member == RELAY_MEMBER_DEAD && !relay_peer_only_seems_dead(p);
+    order->is_lost[order->count] = is_lost(p);
     order->hosts[order->count++] = p->host;
 }
 

@@ -311,7 +311,7 @@ static void note_adoption(struct shadows *s, struct mono now)
     s->members->shadow_epoch += 2;
     relay_members_tell_shadows(s->members, now, false);
     if (s->pod.adoptions + s->pod.failures > s->adoptions + s->failures)
-        log_info("adopted the connections of a dead node", F_S("event", "adoption"),
+        log_info("adopted the connections of a lost node", F_S("event", "adoption"),
                  F_U("count", s->pod.adoptions - s->adoptions),
                  F_U("failed", s->pod.failures - s->failures),
                  F_U("ms", (uint64_t)(mono_sub(now, s->adoption_began) / NS_PER_MS)));

@@ -498,9 +498,12 @@ static void a_crashed_peer_is_asked_last_and_its_flows_are_searched_again(void *
         (void)relay_fsm_plan(&r->fsm, r->fsm.read, &r->order, work);
         forgets |= (work[2] & RELAY_FORGET) != 0;
         assert_true(i > 0 || !forgets); /* the adoption may not have ended */
+        assert_true(forgets || r->order.is_lost[2]);
         relay_fsm_on_death(&r->fsm, a, r->fsm.read);
     }
     assert_true(forgets);
+    seconds(r, 2, NULL);
+    assert_false(r->order.is_lost[2]);
     set_member(r, "a", RELAY_MEMBER_ALIVE);
     assert_asked(r, "abc");
     a->node[0] = '\0'; /* it was down when this speaker started */
