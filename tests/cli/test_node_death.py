@@ -34,6 +34,7 @@ def test_the_last_failover_is_one_line_and_no_problem(cluster):
     cluster.report("oak", failovers=[of_oak, part("oak", at - 60_000, addresses=7)])
     # It has a copy of oak's part, and has since adopted connections from a node that shut down.
     cluster.report("fir", failovers=[part("fir", at + 60_000, "oak", False, connections=9), part("fir", at - 500, connections=50), of_oak])
+    cluster.report("elm", failovers=[part("ash", at - 9000, silent=False, connections=24)])  # ash was cut off
     result = cluster.ask("status")
     line = "elm stopped responding: 2 IPs moved in 0.4 s, and 98 connections were kept"
     assert result.status == 0 and f"{time.strftime('%H:%M', time.gmtime(at // 1000))} {line}" in " ".join(result.out.split())
@@ -80,10 +81,12 @@ def test_the_history_adds_up_connections_and_does_not_ask_a_lost_speaker(cluster
     kept = change("kept", "oak", 1500, connectionsKept=48)
     cluster.report("oak", misses=["elm"], history=[change("began", "oak", 1000, protocol="layer2", to="oak", silentMs=400), kept])
     cluster.report("fir", misses=["elm"], history=[change("kept", "fir", 900, connectionsKept=50), kept,
+                                                   change("kept", "fir", 9000, connectionsKept=24, reason=""),  # it was cut off
                                                    *(change("kept", "fir", at, connectionsKept=3) for at in (90_000, 90_500))])
     result = cluster.ask("status", "history")
     assert [line.split("  ")[3:] for line in result.out.splitlines()] == [
-        ["elm -> oak", "elm is silent; unanswered for 0.4 s; 98 connections were kept"], ["elm", "elm is silent; 6 connections were kept"]]
+        ["elm -> oak", "elm is silent; unanswered for 0.4 s; 98 connections were kept"], ["elm", "24 connections were kept"],
+        ["elm", "elm is silent; 6 connections were kept"]]
     asked = (tmp_path / "asked").read_text()
     assert "speaker-oak" in asked and "speaker-elm" not in asked and "the speaker on elm is not reachable" in result.err
 

@@ -128,13 +128,19 @@ static json_int_t kept_of(const json_t *change)
     return json_member_number(change, "connectionsKept", UINT32_MAX);
 }
 
+static bool is_silent(const json_t *change)
+{
+    return str_eq(json_member_text(change, "reason"), "silent");
+}
+
 static bool is_same_failover(const json_t *kept, const json_t *other, const char *event)
 {
     const json_t *ip = json_array_get(json_object_get(kept, "addresses"), 0), *address;
     size_t i;
 
     if (!str_eq(json_member_text(other, "event"), event) ||
-        !str_eq(json_member_text(other, "from"), json_member_text(kept, "from")))
+        !str_eq(json_member_text(other, "from"), json_member_text(kept, "from")) ||
+        is_silent(other) != is_silent(kept))
         return false;
     json_array_foreach(json_object_get(other, "addresses"), i, address)
     {

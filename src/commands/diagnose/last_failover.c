@@ -26,13 +26,15 @@ static const struct failover_part *find_latest(const struct node_reports *report
     return latest;
 }
 
-/* A speaker that shuts down hands its history to others, so several may report its part. */
+/* A speaker that shuts down hands its history to others, so several may report its part. A node
+ * that was itself cut off has adopted connections without a failure. */
 static void add_parts(struct failover_part *sum, struct map *seen, const struct speaker_report *r)
 {
     for (size_t i = 0; i < r->failover_count; i++) {
         const struct failover_part *p = &r->failovers[i];
 
-        if (!str_eq(p->node, sum->node) || llabs(p->at_ms - sum->at_ms) > FAILOVER_SPAN_MS ||
+        if (!p->is_silent || !str_eq(p->node, sum->node) ||
+            llabs(p->at_ms - sum->at_ms) > FAILOVER_SPAN_MS ||
             map_put_str(seen, p->by, sum) != NULL)
             continue;
         sum->addresses += p->addresses;

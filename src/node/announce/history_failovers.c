@@ -6,11 +6,14 @@
 
 #include <string.h>
 
+enum { ADOPTION_GAP_MS = 2000 }; /* connections are given back no sooner, and then adopted again */
+
 struct summary {
     const struct history *history;
     struct arena *arena;
     struct map counted; /* the set of "INDEX ADDRESS", because Services may share an address */
     struct failover_part *parts;
+    int64_t first_kept_ms[HISTORY_FAILOVERS_MAX]; /* of each part; 0: none */
     size_t count;
 };
 
@@ -23,6 +26,10 @@ static bool is_of_failover(const struct history_change *c)
 static struct failover_part *part_for(struct summary *s, const struct history_change *c)
 {
     for (struct failover_part *p = s->parts; p < s->parts + s->count; p++) {
+        const int64_t kept_ms = s->first_kept_ms[p - s->parts];
+
+        if (c->kind == HISTORY_KEPT && kept_ms - c->at_ms > ADOPTION_GAP_MS)
+            continue;
         if (str_eq(p->by, c->node) && str_eq(p->node, c->other) &&
             p->at_ms - c->at_ms <= FAILOVER_SPAN_MS)
             return p;
@@ -62,10 +69,12 @@ static void add_changes(struct summary *s, const char *own_node, bool are_own)
             continue;
         p->is_silent |= str_eq(c.reason, "silent");
         p->silent_ms = c.silent_ms > p->silent_ms ? c.silent_ms : p->silent_ms;
-        if (c.kind == HISTORY_KEPT)
-            p->connections += c.number;
-        else
+        if (c.kind != HISTORY_KEPT) {
             count_addresses(s, p, c.addresses);
+            continue;
+        }
+        p->connections += c.number;
+        s->first_kept_ms[p - s->parts] = c.at_ms;
     }
 }
 

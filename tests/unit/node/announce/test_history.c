@@ -274,8 +274,12 @@ static void sums_up_failovers(void **state)
     assert_string_equal(p[2].by, "fir");
     assert_true(p[2].addresses == 0 && p[2].connections == 50 && p[2].silent_ms == -1);
 
+    put_kept(h, START_MS + 5000, "fir", 49); /* the same ones, after a give-back */
+    assert_int_equal(history_failovers(p, h, "fir"), 4);
+    assert_int_equal(p[0].connections, 49);
+
     for (int i = 0; i < HISTORY_CHANGES; i++)
-        put(h, START_MS + 3000, "a/web");
+        put(h, START_MS + 6000, "a/web");
     assert_int_equal(history_failovers(p, h, "oak"), 1);
     assert_true(p[0].is_partial);
 }
