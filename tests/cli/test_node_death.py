@@ -107,12 +107,12 @@ def test_whether_connections_would_survive(cluster, of_oak, text):
     assert f"if a node dies, open connections {text}" in " ".join(cluster.ask("explain", "web", "-v").out.split())
 
 
-def test_survival_needs_forwarding_and_no_return_path(cluster):
+def test_survival_needs_forwarding_and_includes_return_paths(cluster):
     forward(cluster, forwarding="no link")
     assert parts(cluster)["if a node dies"].endswith("may not survive: forwarding is not active")
     forward(cluster)
     cluster.api.put("bgppeers", annotated(bgp_peer("tor", "192.0.2.254"), **{"return": "same-way"}))
-    assert "or through BGPPeer tor" in parts(cluster)["if a node dies"]
+    assert parts(cluster)["if a node dies"].endswith("would survive, except those to that node's Pods")
 
 
 def test_only_a_slow_failure_timeout_is_printed(cluster):
