@@ -284,6 +284,14 @@ static const struct held_path *listed(struct held_path p)
     return NULL;
 }
 
+static bool is_doubtful(struct held_path p)
+{
+    const struct held_path *found = listed(p);
+
+    assert_non_null(found);
+    return found != NULL && found->is_doubtful;
+}
+
 static int reset(void **state)
 {
     (void)state;
@@ -313,7 +321,7 @@ static void each_path_of_outside_clients_is_listed_once(void **state)
     sweep((struct held_path){0});
     assert_int_equal(w.listed.count, 2);
     assert_true(listed(p) != NULL && listed(path_to(LOCAL_POD)) != NULL);
-    assert_false(listed(p)->is_doubtful);
+    assert_false(is_doubtful(p));
     for (size_t i = 0; i < w.count; i++)
         assert_false(w.all[i].is_deleted || w.all[i].syns > 0);
     assert_int_equal(w.now_ms, 0);
@@ -452,8 +460,8 @@ static void a_doubtful_pod_keeps_its_connections_and_is_reported(void **state)
         c->is_alive = i == 1;
         sweep(p);
         assert_false(c->is_deleted);
-        assert_int_equal(listed(p)->is_doubtful, !c->is_alive);
-        assert_false(listed(path_to(OTHER_POD))->is_doubtful);
+        assert_int_equal(is_doubtful(p), !c->is_alive);
+        assert_false(is_doubtful(path_to(OTHER_POD)));
         assert_in_range(c->e.expires_s, FULL_S / 2, FULL_S);
     }
 }
