@@ -11,7 +11,7 @@ import pytest
 
 from lab import netns, without_unix_sockets
 from lab.folder import NODES, PATIENCE, binary
-from lab.forwarding import VIPS, Counter, broken
+from lab.forwarding import VIPS, Counter, broken, readable
 from lab.netns import until
 from lab.programs import rules_process
 from lab.spread import Spread, block_gossip, busy, die, drop, entries, flush_conntrack, pass_again, protected, until_counts
@@ -185,6 +185,22 @@ def test_a_stale_shadow_does_not_lead_another_clients_data_astray(idle, how):
     second[1].sendall(b"secret")
     time.sleep(1)
     assert leaked() == 0
+
+
+def test_an_entry_without_a_reply_does_not_hide_a_connection(idle):
+    """While the node of a connection is silent, conntrack on another node picks its packets up. They may not get a reset."""
+    site = idle
+    connections = site.open_through("oak")
+    drop(site, "fir", "tcp dport 8080", "prerouting")
+    site.steer("elm")
+    for client, _ in connections:
+        client.sendall(b"?")
+    until(lambda: site.net.run("elm", "cat", "/proc/net/nf_conntrack").count("[UNREPLIED] src=") >= len(connections), PATIENCE)
+    site.start()
+    site.until_active()
+    pass_again(site, "fir")
+    for client, server in connections:
+        assert client not in readable([client, server], PATIENCE) and server.recv(1) == b"?"
 
 
 def test_short_connections_leave_nothing_to_look_up(site):
