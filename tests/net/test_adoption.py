@@ -56,6 +56,16 @@ def test_connections_survive_two_deaths(site):
     assert broken(active + quiet + later, 20000) == 0
 
 
+def test_connections_that_have_just_closed_do_not_prevent_the_adoption(site):
+    closed, connections = protected(site, 100), site.open_through("oak", 1)
+    until_counts(site, protected=len(closed + connections))
+    for client, server in closed:
+        client.close()
+        server.close()
+    die(site)
+    assert broken(connections) == 0
+
+
 def test_shadows_return_after_each_restart(site):
     connections = protected(site)
     for name in "fir", "oak", "fir":

@@ -14,6 +14,6 @@ struct flow_keys {
 };
 
 const char *flow_keys_fields(const struct flow_keys *k); /* as in struct nft_set */
-/* It skips a flow of the other family. */
+/* It skips a flow of the other family, and a key without ports that the list already has. */
 void flow_keys_add(struct flow_keys *k, struct flow_end from, struct flow_end to);
 void flow_keys_put(struct nft_batch *b, const void *keys); /* an nft_fill_fn */
