@@ -189,7 +189,8 @@ struct workload_reading *workload_reading_new(struct kube_client *client, const 
         .arena = arena_new(), .client = client, .lists = json_object(), .done = done, .arg = arg};
     want(r, LIST_CONFLICTS, NULL);
     if (own_pods_need_details(p)) {
-        want(r, LIST_OWN_PODS, &(struct object){.meta.namespace = p->namespace});
+        if (store_list(p->store, OBJ_POD).count > 0)
+            want(r, LIST_OWN_PODS, &(struct object){.meta.namespace = p->namespace});
         want(r, LIST_REFUSALS, &(struct object){.meta.namespace = p->namespace});
     }
     if (!want_named(r, p, word))
