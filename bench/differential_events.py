@@ -48,6 +48,7 @@ class Events:
         self.withdrawn: dict[str, str] = {}  # how, by node; this lasts during the events that follow
         self.is_scaled_up = False
         self.entry_nodes: dict[Flow, str] = {}  # an adoption does not change them, unless the node has really died
+        self.handing_off: set[str] = set()  # drained nodes, and excluded ones whose speaker has been stopped
         self.ever_excused: set[Flow] = set()
         self._remove_pod("echo-" + self.spare)
         time.sleep(2 * PROXY_S)
@@ -101,12 +102,16 @@ class Events:
     def _note_entries(self) -> None:
         """Asking conntrack only at a node's death would excuse the loss of each connection that it has adopted by mistake."""
         found = {flow: node for node in self.cluster.nodes for flow in self.site.entering_through(node)}
-        self.entry_nodes = {flow: known if (known := self.entry_nodes.get(flow)) and self.withdrawn.get(known) != "drain" else found[flow]
+        self.entry_nodes = {flow: known if (known := self.entry_nodes.get(flow)) and known not in self.handing_off else found[flow]
                             for flow in self.client.long_flows() & found.keys()}
 
     def _forget_entries(self, node: str) -> None:
         """Its connections move for good."""
         self.entry_nodes = {flow: entry for flow, entry in self.entry_nodes.items() if entry != node}
+
+    def _note_stop(self, nodes: typing.Iterable[str]) -> None:
+        """On an excluded node, a speaker hands its connections off at SIGTERM."""
+        self.handing_off |= {node for node in nodes if self.withdrawn.get(node) == "exclude"}
 
     def _until_protected(self) -> None:
         self._until_forwarding()
@@ -134,6 +139,7 @@ class Events:
     def delete_speaker(self, node: str) -> None:
         self._speaker_processes(node)
         say(f"delete the speaker on {node}")
+        self._note_stop([node])
         self.admin.delete("Pod", self.cluster.speaker(node)["metadata"]["name"], NAMESPACE)
 
     def kill_speaker(self, node: str) -> None:
@@ -146,6 +152,7 @@ class Events:
 
     def restart_speakers(self, _node: str) -> None:
         say("rolling restart of the speakers")
+        self._note_stop(self.cluster.nodes)
         self.cluster.lab.kubectl("rollout", "restart", "daemonset/metallb-speaker", "--namespace", NAMESPACE)
         self.cluster.until_rolled_out()
 
@@ -247,6 +254,9 @@ class Events:
             self.terminate(node)
         if how == "drain":
             self._forget_entries(node)
+            self.handing_off.add(node)
+        if returns:
+            self.handing_off.discard(node)
         say(f"{'undo: ' if returns else ''}{how} {node}")
         if how == "deselect":  # the Pod leaves the Services and keeps its connections, as during a long graceful shutdown
             self.cluster.add_pod("echo-" + node, node, LABELS if returns else {"app": "echo"}, self.cluster.container)
