@@ -201,6 +201,7 @@ static void begin_flow(struct capture_fsm *c, const struct segment *s, struct mo
                                        .sequence = s->sequence,
                                        .began = now,
                                        .advanced = now,
+                                       .link = s->ifindex,
                                        .is_probe = !s->has_options};
     see_syn(&c->flows[c->count++].in, s);
 }

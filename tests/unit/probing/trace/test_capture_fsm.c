@@ -130,6 +130,9 @@ static void replies_on_another_link(void **state)
     assert_false(summary_of(play("SfpsSs", false, 0), 2).is_asymmetric);
     assert_false(summary_of(play("SBfpbsSBbs", false, 0), 2).is_asymmetric);
     assert_int_equal(summary_of(play("SBSB", false, 0), 2).client_link, 9);
+    /* These clients give up before they retransmit. */
+    assert_int_equal(summary_of(play("S", false, 0), 2).client_link, 1);
+    assert_false(summary_of(play("Sfps", false, 0), 2).is_asymmetric);
 }
 
 static void probes_and_direct_server_return(void **state)
