@@ -130,6 +130,29 @@ def test_a_gateway_that_a_node_cannot_use(cluster):
     cluster.expect("untested", "clients may be affected", f"L2Advertisement {name}: CAUSE")
 
 
+@pytest.mark.parametrize(("gateway", "seen", "faulty", "words"), [
+    (None, "reply-on-other-link", None, "on another link than that of the pool"),
+    (None, "reply-dropped", None, "ip route get CLIENT_IP"),
+    ("203.0.113.1/24", "reply-on-other-link", None, '"203.0.113.1/24" is not the IP of a router'),
+    ("2001:db8::1", "reply-on-other-link", None, "has no IPv4 gateway"),
+    ("203.0.113.1", "reply-on-other-link", None, "the gateway 203.0.113.1 is not on the link"),
+    ("203.0.113.1", "reply-dropped", None, "ip neigh show 203.0.113.1"),
+    ("203.0.113.1", "reply-lost", None, "for the gateway 203.0.113.1"),
+    ("203.0.113.1", "reverse-path", None, "rp_filter is 1"),
+    ("203.0.113.1", "reverse-path", ("owner", "203.0.113.1"), "203.0.113.1: CAUSE"),
+    ("203.0.113.1", "reply-dropped", ("third", "203.0.113.1"), "ip neigh show"),
+    ("203.0.113.1,2001:db8::1", "reply-dropped", ("owner", "2001:db8::1"), "ip neigh show"),
+    ("203.0.113.1", "node-drops-some", ("owner", "203.0.113.1"), "does not forward all")])
+def test_lost_replies_and_the_gateway(cluster, gateway, seen, faulty, words):
+    made = l2_advertisement()
+    made["metadata"]["annotations"] = {"steellb.io/gateway": gateway} if gateway else {}
+    cluster.api.put("l2advertisements", made)
+    if faulty:
+        cluster.report(getattr(cluster, faulty[0]), gatewayFaults=[f"{made['metadata']['name']}: cannot use {faulty[1]}: CAUSE; remedy"])
+    cluster.report(cluster.prober, "silent", finding={"problem": [seen, cluster.owner, "198.18.2.2", ""]})
+    assert words in cluster.expect("broken")
+
+
 @pytest.mark.parametrize(("cause", "state", "words"), [
     ("accepted", "healthy", "and answers"), (None, "untested", "it was not tested"), ("resolved", "untested", "ports were not tested"),
     ("never-answered", "untested", "test it from a client"), ("degraded", "degraded", "reports: RESULT"),

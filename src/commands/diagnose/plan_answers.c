@@ -7,6 +7,9 @@
 #include "diagnose/plan_hops.h"
 #include "diagnose/plan_unready.h"
 #include "model/service_parts.h"
+#include "plan/plan_gateways.h"
+
+#include <string.h>
 
 static const char *planned_asker(const struct plan *p, size_t service, const char **ret_why_not)
 {
@@ -189,6 +192,23 @@ static const struct problem *not_probed(const struct plan *p, size_t service, st
                         from->not_probed, a);
 }
 
+/* The text keeps the numbers of the test, which precede its cause. */
+static void blame_gateway(struct finding *f, const struct plan *p, size_t part, struct arena *a)
+{
+    const struct problem *closer = f->problem != NULL && p->cfg != NULL
+                                       ? plan_gateway_cause(p, part, f->ip, f->problem, a)
+                                       : NULL;
+    const char *cause = closer != NULL ? strstr(f->text, f->problem->cause) : NULL;
+
+    if (closer == NULL)
+        return;
+    f->text = cause == NULL
+                  ? closer->text
+                  : arena_printf(a, "%.*s%s %.*s", (int)(cause - f->text), f->text, closer->cause,
+                                 (int)strlen(closer->next) - 1, closer->next);
+    f->problem = closer;
+}
+
 static struct witnessed result_for(const struct plan_steps *h, const struct plan *p, size_t part,
                                    struct ip ip, const struct answer_sources *from)
 {
@@ -203,6 +223,7 @@ static struct witnessed result_for(const struct plan_steps *h, const struct plan
     w.finding.service = key;
     if (w.finding.edge_count > 0 && p->cfg != NULL)
         plan_hops_name(&w.finding, &p->services[part], a);
+    blame_gateway(&w.finding, p, part, a);
     plan_judge_refusal(&w, &reported, h, p, part);
     if (w.finding.problem != NULL || cause_outcome(w.finding.cause) == OUTCOME_ANSWERS)
         return w;

@@ -50,6 +50,92 @@ const struct problem *plan_gateway_problem(const struct view *v, struct arena *a
     return found;
 }
 
+/* --- the cause of a failed test --- */
+
+/* What the L2Advertisements that select a node say about the replies from one IP. */
+struct setting {
+    const struct l2_attachment *used;   /* it has a gateway of that family */
+    const struct l2_attachment *faulty; /* its annotation has no effect */
+    const struct l2_attachment *other;  /* it has a gateway of the other family */
+    const char *gateway;                /* that of `used` */
+    const struct problem *fault;        /* why the node has no working gateway, if that is known */
+};
+
+/* A report has one fault for each L2Advertisement, which may be that of the other family. */
+static const struct problem *fault_of_node(const struct view *v, const struct setting *s,
+                                           const char *node, struct arena *a)
+{
+    const struct node_reports *all = &v->plan->reports;
+    const struct problem *p = NULL;
+
+    for (size_t i = 0; i < all->whole_count && p == NULL; i++) {
+        if (str_eq(all->items[i].node, node))
+            p = reported(&all->items[i], s->used->names.items[0], a);
+    }
+    return p != NULL && strstr(p->text, arena_printf(a, " %s: ", s->gateway)) != NULL ? p : NULL;
+}
+
+static struct setting setting_of(const struct view *v, struct ip ip, const char *node,
+                                 struct arena *a)
+{
+    const struct pool *p = snapshot_pool_of(v->plan->cfg, &ip, 1);
+    const int index = snapshot_node_index(v->plan->cfg, node);
+    const bool is_v6 = ip.family == IP_V6;
+    struct setting s = {0};
+
+    for (size_t i = 0; p != NULL && index >= 0 && i < p->l2_count && s.used == NULL; i++) {
+        const struct l2_adv *adv = p->l2[i].adv;
+
+        if (!bitset_has(&adv->nodes, (size_t)index))
+            continue;
+        if (adv->gateways[is_v6].family != IP_NONE)
+            s.used = &p->l2[i];
+        else if (adv->gateways[!is_v6].family != IP_NONE)
+            s.other = &p->l2[i];
+        else if (adv->gateway_fault != NULL)
+            s.faulty = &p->l2[i];
+    }
+    if (s.used != NULL) {
+        s.gateway = arena_strdup(a, ip_format(s.used->adv->gateways[is_v6]).s);
+        s.fault = fault_of_node(v, &s, node, a);
+    } else if (s.faulty != NULL) {
+        s.fault = problem_of(s.faulty->names.items[0], s.faulty->adv->gateway_fault, a);
+    }
+    return s;
+}
+
+static const struct problem *lacks_family(const struct setting *s, struct ip ip, const char *node,
+                                          struct arena *a)
+{
+    return PROBLEM(a, GATEWAY_LACKS_FAMILY, node, s->other->names.items[0],
+                   ip.family == IP_V6 ? "IPv6" : "IPv4");
+}
+
+const struct problem *plan_gateway_cause(const struct plan *p, size_t service, struct ip ip,
+                                         const struct problem *seen, struct arena *a)
+{
+    const bool is_astray = seen->code == PROBLEM_REPLY_ON_OTHER_LINK;
+    const char *node = seen->args[1], *name;
+    struct setting s;
+    struct view v;
+
+    if (!is_astray && seen->code != PROBLEM_REPLY_DROPPED && seen->code != PROBLEM_REPLY_LOST &&
+        seen->code != PROBLEM_REVERSE_PATH)
+        return NULL;
+    v = view_of(p, service, a);
+    s = v.l2 != NULL ? setting_of(&v, ip, node, a) : (struct setting){0};
+    if (s.fault != NULL || seen->code == PROBLEM_REVERSE_PATH)
+        return s.fault;
+    if (s.used == NULL)
+        return is_astray && s.other != NULL ? lacks_family(&s, ip, node, a) : NULL;
+    name = s.used->names.items[0];
+    if (is_astray)
+        return PROBLEM(a, GATEWAY_ON_OTHER_LINK, node, name, s.gateway);
+    return seen->code == PROBLEM_REPLY_DROPPED
+               ? PROBLEM(a, GATEWAY_SILENT, node, name, s.gateway)
+               : PROBLEM(a, GATEWAY_LOSES_REPLIES, node, name, s.gateway);
+}
+
 static struct prefix subnet_of(const struct view *v, struct ip ip)
 {
     return decide_subnet_at(&v->plan->world, prefix_of(ip, (uint8_t)ip_bits(ip.family)));
@@ -58,14 +144,14 @@ static struct prefix subnet_of(const struct view *v, struct ip ip)
 const struct problem *plan_gateway_advice(const struct view *v, struct ip ip, struct ip client,
                                           struct arena *a)
 {
-    const struct pool *p = v->owner != NULL ? snapshot_pool_of(v->plan->cfg, &ip, 1) : NULL;
     const struct prefix near = subnet_of(v, client);
+    struct setting s;
 
-    if (p == NULL || near.len == 0 || prefix_contains(near, ip) || subnet_of(v, ip).len == 0)
+    if (v->owner == NULL || near.len == 0 || prefix_contains(near, ip) || subnet_of(v, ip).len == 0)
         return NULL;
-    for (size_t i = 0; i < p->l2_count; i++) {
-        if (p->l2[i].adv->gateways[ip.family == IP_V6].family != IP_NONE)
-            return NULL;
-    }
-    return PROBLEM(a, REPLY_BYPASSES_ROUTER, v->owner, prefix_format(near).s);
+    s = setting_of(v, ip, v->owner, a);
+    if (s.used != NULL || s.fault != NULL)
+        return s.fault;
+    return s.other != NULL ? lacks_family(&s, ip, v->owner, a)
+                           : PROBLEM(a, REPLY_BYPASSES_ROUTER, v->owner, prefix_format(near).s);
 }

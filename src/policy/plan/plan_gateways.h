@@ -8,7 +8,12 @@
 /* From the objects, or else from a report: that of the announcing node comes first. Or NULL. */
 const struct problem *plan_gateway_problem(const struct view *v, struct arena *a);
 
+/* A hop test does not know the annotation. Returns a closer cause than the one that it has `seen`,
+ * or NULL. The plan needs a valid configuration. */
+const struct problem *plan_gateway_cause(const struct plan *p, size_t service, struct ip ip,
+                                         const struct problem *seen, struct arena *a);
+
 /* Why the packets after a handshake are lost, if the client is in another subnet of the nodes than
- * the Layer 2 IP, and the pool has no gateway. Otherwise NULL. */
+ * the Layer 2 IP, and the pool has no usable gateway. Otherwise NULL. */
 const struct problem *plan_gateway_advice(const struct view *v, struct ip ip, struct ip client,
                                           struct arena *a);
