@@ -57,7 +57,14 @@ def test_the_limit(tmp_path):
     made = [advertisement(f"a{n}", f"198.18.{n}.1", interfaces=[f"eth{n}"]) for n in range(4)]
     assert warnings(tmp_path, *made[:3]) == []
     [warning] = warnings(tmp_path, *made)
-    assert "198.18.3.1 is one too many" in warning
+    assert "cannot use all of 198.18.0.1, 198.18.1.1, 198.18.2.1 and 198.18.3.1" in warning
+
+
+@pytest.mark.parametrize(("value", "ip", "name"), [("203.0.113.241", "203.0.113.241", "dmz"),
+                                                   ("203.0.113.1,2001:db8::1", "2001:db8::1", "six")])
+def test_a_gateway_in_a_pool(tmp_path, value, ip, name):
+    [warning] = warnings(tmp_path, pool("six", "2001:db8::/120"), advertisement("a", value))
+    assert f"{ip} is in pool {name}" in warning
 
 
 def test_explain_names_the_fault(tmp_path):

@@ -71,6 +71,27 @@ static void read_annotation(struct builder *b, size_t index, struct l2_adv *adv)
     }
 }
 
+/* The gateway still works, until a Service gets its IP. */
+static void check_pools(struct builder *b, size_t index, struct ip gateway)
+{
+    struct subject s = subject_of(b, index);
+
+    for (size_t i = 0; gateway.family != IP_NONE && i < b->pool_count; i++) {
+        const struct pool *p = b->pools[i].pool;
+
+        for (size_t k = 0; k < p->prefix_count; k++) {
+            if (!prefix_contains(p->prefixes[k], gateway))
+                continue;
+            subject_warn(&s,
+                         "annotation " ANNOTATION_GATEWAY ": %s is in pool %s, so a Service may "
+                         "get the IP of the router; remove it from the pool's spec.addresses, or "
+                         "correct the annotation",
+                         ip_format(gateway).s, b->pools[i].o->meta.name);
+            return;
+        }
+    }
+}
+
 /* --- several advertisements --- */
 
 static bool has_gateway(const struct l2_adv *adv)
@@ -132,10 +153,11 @@ static void check_conflict(struct builder *b, struct l2_adv *advs, size_t x, siz
     }
 }
 
-/* Returns whether it has warned. Each speaker decides which gateway it leaves out. */
+/* Returns whether it has warned. The warning blames no gateway, because a speaker keeps those that
+ * it had first, and the objects do not show that order. */
 static bool check_limit(struct builder *b, const struct l2_adv *advs, size_t node, size_t family)
 {
-    struct ip seen[GATEWAYS_MAX];
+    struct ip seen[GATEWAYS_MAX + 1];
     size_t count = 0;
 
     for (size_t i = 0; i < b->in.l2_advs.count; i++) {
@@ -145,16 +167,18 @@ static bool check_limit(struct builder *b, const struct l2_adv *advs, size_t nod
 
         for (size_t k = 0; k < count; k++)
             is_new = is_new && !ip_eq(seen[k], ip);
-        if (is_new && count == GATEWAYS_MAX) {
-            subject_warn(&s,
-                         "annotation " ANNOTATION_GATEWAY ": %s is one too many, because the limit "
-                         "is %d gateways of each IP family on a node; use nodeSelectors to spread "
-                         "the links over different nodes",
-                         ip_format(ip).s, GATEWAYS_MAX);
-            return true;
-        }
         if (is_new)
             seen[count++] = ip;
+        if (count <= GATEWAYS_MAX)
+            continue;
+        _Static_assert(GATEWAYS_MAX == 3, "the list in the message");
+        subject_warn(&s,
+                     "annotation " ANNOTATION_GATEWAY ": a node cannot use all of %s, %s, %s and "
+                     "%s, because the limit is %d gateways of each IP family; use nodeSelectors to "
+                     "spread the links over different nodes",
+                     ip_format(seen[0]).s, ip_format(seen[1]).s, ip_format(seen[2]).s,
+                     ip_format(seen[3]).s, GATEWAYS_MAX);
+        return true;
     }
     return false;
 }
@@ -165,6 +189,8 @@ void config_add_l2_gateways(struct builder *b, struct l2_adv *advs)
 
     for (size_t y = 0; y < b->in.l2_advs.count; y++) {
         read_annotation(b, y, &advs[y]);
+        for (size_t f = 0; f < FAMILIES; f++)
+            check_pools(b, y, advs[y].gateways[f]);
         has_any |= has_gateway(&advs[y]);
         for (size_t x = 0; x < y && has_gateway(&advs[y]); x++)
             check_conflict(b, advs, x, y);
