@@ -12,7 +12,7 @@ import pytest
 from lab import lan, netns
 from lab.folder import NODES, PATIENCE, ask, binary, node, steellb, without_expressions
 from lab.forwarding import RST, SYN, VIPS, Counter, Site, abandon, broken, ip_packet, segment, verified, with_checksum
-from lab.netns import until
+from lab.netns import InNamespace, until
 from lab.saved_rules import tables_after_boot
 
 TCP = socket.IPPROTO_TCP
@@ -366,6 +366,21 @@ def test_a_node_with_a_smaller_mtu_is_not_asked(idle, small, large):
     idle.start()
     idle.until_active("elm")
     idle.until_status("fir", lambda s: "elm does not return test packets" in s.get("reason", "") and verified(s) == 2)
+
+
+def test_a_cached_path_mtu_is_named_with_its_remedy(idle):
+    """elm is told that an echo reply to fir was too big. Its kernel then drops full-size copies for fir."""
+    elm, fir = idle.at["elm"][0], idle.at["fir"][0]
+    quoted = struct.pack("!BxH4xBB2x4s4s8x", 0x45, 1500, 64, socket.IPPROTO_ICMP, socket.inet_aton(elm), socket.inet_aton(fir))
+    body = struct.pack("!2xH", 1492) + quoted
+    checksum = -(0x0304 + int.from_bytes(body, "big")) % 0xffff
+    with InNamespace(idle.net._name("fir")), socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_ICMP) as s:
+        s.sendto(struct.pack("!BBH", 3, 4, checksum) + body, (elm, 0))
+    until(lambda: "mtu 1492" in idle.net.run("elm", "ip", "route", "get", fir), PATIENCE, "the cached path MTU")
+    idle.start()
+    idle.until_status("fir", lambda s: f"path MTU that it has cached for {fir} (run `ip -4 route flush cache`" in s.get("reason", ""))
+    idle.net.run("elm", "ip", "-4", "route", "flush", "cache")
+    idle.until_active()
 
 
 def test_a_kernel_without_dup(idle, tmp_path):

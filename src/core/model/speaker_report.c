@@ -10,6 +10,7 @@
 
 /* Bytes of SPEAKER_REPORT_MAX for each value, beside the history; the rest is for the keys. */
 enum { TEXT_ROOM = 300, STRINGS_ROOM = 800, SESSIONS_ROOM = 1500, FINDINGS_ROOM = 15000 };
+enum { FORWARDING_ROOM = 700 }; /* that text can have the name of a node and two IPs */
 
 /* --- encoding: item by item, since a tree of all would take ten times the memory --- */
 
@@ -161,7 +162,7 @@ char *speaker_report_encode(const struct speaker_report *r)
                        t.len + TEXT_ROOM);
     if (r->forwarding_obstacle != NULL)
         (void)add_take(&t, ",\"forwarding\":", json_text(r->forwarding_obstacle),
-                       t.len + TEXT_ROOM);
+                       t.len + FORWARDING_ROOM);
     if (r->awaits_peer != TRI_ABSENT)
         text_printf(&t, ",\"awaitsPeer\":%s", r->awaits_peer == TRI_TRUE ? "true" : "false");
     if (r->proxy != PROXY_UNREPORTED)

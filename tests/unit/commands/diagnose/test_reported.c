@@ -118,12 +118,27 @@ static void test_weak_evidence_reaches_the_plan(void **state)
     assert_int_equal(n.weak_no_carrier, 1);
 }
 
+/* A report without the reason would say that forwarding is turned off. */
+static void test_a_long_reason_is_reported(void **state)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const char *reason = arena_printf(a, "%0650d", 0);
+    struct speaker_report r = {.pod_uid = "", .forwarding_obstacle = reason};
+    CLEANUP(xfreep) char *text = speaker_report_encode(&r);
+
+    (void)state;
+    assert_true(speaker_report_decode(&r, text, a));
+    assert_non_null(r.forwarding_obstacle);
+    assert_string_equal(r.forwarding_obstacle, reason);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_of_speakers_that_run),
         cmocka_unit_test(test_releases),
         cmocka_unit_test(test_weak_evidence_reaches_the_plan),
+        cmocka_unit_test(test_a_long_reason_is_reported),
         cmocka_unit_test(test_sessions_are_grouped_by_error),
     };
 
