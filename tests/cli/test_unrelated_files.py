@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """An invalid file in a repository stops `check` and `plan` only if it concerns load balancing."""
+import base64
 import json
 import os
 import shutil
@@ -129,6 +130,8 @@ PLACES = {
                                "spec": {"valuesContent": text}},
     "valuesFrom": lambda text: document("HelmRelease", rest="spec: {valuesFrom: [{kind: ConfigMap, name: b, valuesKey: prod}]}\n---\n")
     + document("ConfigMap", "b", f"data: {{prod: {json.dumps(text)}}}"),
+    "base64": lambda text: document("HelmRelease", rest="spec: {valuesFrom: [{kind: Secret, name: b}]}\n---\n")
+    + document("Secret", "b", f"data: {{values.yaml: {base64.b64encode(text.encode()).decode()}, binary: /w==}}"),
 }
 
 
@@ -172,6 +175,22 @@ def test_a_later_document_of_the_values_is_read_too(edit, place):
 @pytest.mark.parametrize("values", ["replicas: 1\n", "Type: AWS::ElasticLoadBalancingV2::LoadBalancer\n"], ids=["plain", "word"])
 def test_invalid_values_without_a_load_balancer_stop_nothing(edit, place, values):
     assert [result.status for result in edit(PLACES[place](values), PLACES[place](values + "image: [a\n"))] == [0, 0]
+
+
+@pytest.mark.parametrize("value, status", [
+    (' ""', 0), (" ''  # a", 0), (" []", 0), (" ~", 0), ("", 0), ("\n  port: 1", 0),
+    (' "192.0.2.5"', 2), (' ""192.0.2.5"', 2), ("\n    192.0.2.5", 2), ("\n  - 192.0.2.5", 2), (" ~\n  loadBalancerIP: 192.0.2.5", 2)])
+def test_an_empty_value_requests_nothing(steellb, repository, value, status):
+    values = f"service:\n  type: ClusterIP\n  loadBalancerIP:{value}\nimage: [a\n"
+    assert steellb("check", "-f", repository({"app/values.yaml": values})).status == status
+
+
+@pytest.mark.parametrize("config, status", [
+    ("|\n    address-pools: [{name: a}]", 0), ("|\n    address-pools: [{name: a}", 2), ("\n    address-pools: [{name: a}]", 2),
+    ("|\n    peers:\n    - peer-address: 192.0.2.1\n     a: [", 2), ("|\n    other: [", 0), ("\n    other: []", 0)], ids=range(6))
+def test_an_unreadable_legacy_configuration(edit, config, status):
+    for result in edit("", document("ConfigMap", "config", f"data:\n  config: {config}\n")):
+        assert result.status == status and ("data.config" in result.err) == (status == 2)
 
 
 @pytest.mark.parametrize("place", ["file", "Application"])

@@ -177,8 +177,9 @@ static void add_document(struct manifest *m, size_t first, struct document d)
 static void add_from(struct manifest *m, size_t first, struct document source)
 {
     CLEANUP(json_decrefp) json_t *objects = json_array();
+    CLEANUP(json_decrefp) json_t *values = repository_decoded(source.json);
 
-    search(objects, source.json, 0);
+    search(objects, values, 0);
     for (size_t i = 0; i < json_array_size(objects); i++) {
         /* The chart puts them into the namespace of its release. */
         (void)json_object_set_new(json_object_get(json_array_get(objects, i), "metadata"),

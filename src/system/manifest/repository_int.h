@@ -135,6 +135,8 @@ void repository_note_overrides(struct repository *r);
 
 /* --- repository_values.c --- */
 
+/* Returns a new reference. A Secret then has the text of its `data` in `stringData`, too. */
+json_t *repository_decoded(json_t *doc);
 /* Sets `unreadable` for invalid Helm values in a string. Before repository_digest_templates. */
 void repository_check_inline_values(struct repository *r);
 

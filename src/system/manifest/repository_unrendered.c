@@ -257,8 +257,11 @@ static void read_references(struct repository *r, struct unrendered *u, const js
     json_array_foreach(references, at, reference)
     {
         for (size_t i = 0; i < r->document_count; i++) {
-            if (is_named(r->documents[i].json, release, reference))
-                read_referenced(r, u, reference, r->documents[i].json);
+            if (is_named(r->documents[i].json, release, reference)) {
+                CLEANUP(json_decrefp) json_t *doc = repository_decoded(r->documents[i].json);
+
+                read_referenced(r, u, reference, doc);
+            }
         }
     }
 }

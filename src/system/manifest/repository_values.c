@@ -2,12 +2,13 @@
 /*
  * Helm values that are a string in another document: `values` of Argo CD, `valuesContent` of k3s,
  * and the data of a ConfigMap or Secret. If they cannot be read, the IPs and pools in them are
- * missed.
+ * missed. The same goes for the ConfigMap of MetalLB up to 0.12.
  */
 #include "base/text.h"
 #include "manifest/repository_int.h"
 #include "manifest/template_text.h"
 #include "manifest/unrelated.h"
+#include "model/base64.h"
 #include "model/yaml_json.h"
 
 #include <string.h>
@@ -17,12 +18,13 @@ enum { EMBEDDED_MAX = 3 }; /* levels of YAML in a string */
 struct search {
     struct repository *repository;
     const struct document *document;
-    struct map keys; /* the set of each `valuesKey` of a HelmRelease */
+    const char *fault; /* what is wrong if a string cannot be read */
+    struct map keys;   /* the set of each `valuesKey` of a HelmRelease */
 };
 
 static void search_members(const struct search *s, json_t *value, unsigned embedded);
 
-static void report(const struct search *s, const char *values, const struct err *err)
+static void report(const struct search *s, const char *values, const char *what)
 {
     struct repository *r = s->repository;
     const struct document *d = s->document;
@@ -33,9 +35,8 @@ static void report(const struct search *s, const char *values, const struct err 
     if (text_is_template(text))
         repository_note_template(r, repository_below_root(r, d->file), values, strlen(values));
     else if (r->unreadable == NULL)
-        r->unreadable = arena_printf(
-            r->arena, "%s:%u: the Helm values in this document are not valid YAML. Correct %s",
-            d->file, d->line, err_text(err));
+        r->unreadable =
+            arena_printf(r->arena, "%s:%u: %s. Correct %s", d->file, d->line, s->fault, what);
 }
 
 static void check_values(const struct search *s, const char *key, const char *text,
@@ -53,7 +54,7 @@ static void check_values(const struct search *s, const char *key, const char *te
         search_members(s, doc.value, embedded + 1);
     } while (result > 0);
     if (result < 0)
-        report(s, text, &err);
+        report(s, text, err_text(&err));
 }
 
 static void search_members(const struct search *s, json_t *value, unsigned embedded)
@@ -85,6 +86,49 @@ static void add_keys(struct map *keys, const json_t *release)
     }
 }
 
+static void check_old_config(struct search *s, const json_t *doc)
+{
+    const json_t *config = json_object_get(json_object_get(doc, "data"), "config");
+    CLEANUP(xfreep) char *text = NULL;
+
+    if (config == NULL || !manifest_is_core(doc, OBJ_CONFIG_MAP))
+        return;
+    text = json_dumps(config, JSON_ENCODE_ANY);
+    if (text == NULL ||
+        (strstr(text, "address-pools") == NULL && strstr(text, "peer-address") == NULL))
+        return;
+    s->fault = "this ConfigMap has a configuration of MetalLB up to 0.12 that cannot be read";
+    if (json_is_string(config))
+        check_values(s, "data.config", json_string_value(config), 0);
+    else
+        report(s, text, "data.config: it must be a string, so write `config: |`");
+}
+
+json_t *repository_decoded(json_t *doc)
+{
+    CLEANUP(arena_freep) struct arena *a = NULL;
+    json_t *copy, *plain, *value;
+    const char *key;
+
+    if (!manifest_is_core(doc, OBJ_SECRET) || json_object_get(doc, "data") == NULL)
+        return json_incref(doc);
+    a = arena_new();
+    copy = json_copy(doc);
+    plain = json_object();
+    json_object_foreach(json_object_get(doc, "data"), key, value)
+    {
+        uint8_t *bytes;
+        size_t len;
+
+        /* This fails for binary data, which is left out. */
+        if (json_is_string(value) && base64_decode(&bytes, &len, a, json_string_value(value)))
+            (void)json_object_set_new(plain, key, json_string((const char *)bytes));
+    }
+    (void)json_object_update(plain, json_object_get(doc, "stringData"));
+    (void)json_object_set_new(copy, "stringData", plain);
+    return copy;
+}
+
 void repository_check_inline_values(struct repository *r)
 {
     struct search s = {.repository = r};
@@ -93,11 +137,14 @@ void repository_check_inline_values(struct repository *r)
         add_keys(&s.keys, r->documents[i].json);
     for (size_t i = 0; i < r->document_count + r->value_count; i++) {
         const bool is_object = i < r->document_count;
+        CLEANUP(json_decrefp) json_t *doc = NULL;
 
         s.document = is_object ? &r->documents[i] : &r->values[i - r->document_count];
-        if (!is_object || unrendered_is_release(s.document->json) ||
-            manifest_is_settled(s.document->json))
-            search_members(&s, s.document->json, 0);
+        doc = repository_decoded(s.document->json);
+        s.fault = "the Helm values in this document are not valid YAML";
+        if (!is_object || unrendered_is_release(doc) || manifest_is_settled(doc))
+            search_members(&s, doc, 0);
+        check_old_config(&s, doc);
     }
     map_done(&s.keys);
 }

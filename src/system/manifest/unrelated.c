@@ -22,13 +22,18 @@ static bool is_in_name(char c)
     return isalnum((unsigned char)c) || c == '-';
 }
 
+static const char *find_word(const char *text, const char *from, const char *word)
+{
+    for (const char *at = from; (at = strstr(at, word)) != NULL; at++) {
+        if ((at == text || !is_in_name(at[-1])) && !is_in_name(at[strlen(word)]))
+            return at;
+    }
+    return NULL;
+}
+
 static bool has_word(const char *text, const char *word)
 {
-    for (const char *at = text; (at = strstr(at, word)) != NULL; at++) {
-        if ((at == text || !is_in_name(at[-1])) && !is_in_name(at[strlen(word)]))
-            return true;
-    }
-    return false;
+    return find_word(text, text, word) != NULL;
 }
 
 /* The punctuation between key and value is ignored, because it may be the mistake. */
@@ -64,7 +69,46 @@ static bool has_our_prefix(const char *text)
     return false;
 }
 
-bool values_concern_us(const char *text)
+/* Whether the next line with text belongs to the key at `key`. `end` is the end of its line. */
+static bool has_block(const char *text, const char *key, const char *end)
+{
+    const char *line = key, *next = end + strspn(end, " \t\r\n"), *next_line = next;
+
+    while (line > text && line[-1] != '\n')
+        line--;
+    while (next_line > end && next_line[-1] != '\n')
+        next_line--;
+    return *next == '-' || (*next != '\0' && (size_t)(next - next_line) > strspn(line, " -"));
+}
+
+/* The default values of many charts list keys such as loadBalancerIP, and leave them empty. */
+static bool is_empty_key(const char *text, const char *key, const char *key_end)
+{
+    static const char *const empty[] = {"\"\"", "''", "[]", "{}", "null", "~"};
+    const char *at = key_end + strspn(key_end, "\"' ");
+
+    if (*at != ':')
+        return false;
+    at += 1 + strspn(at + 1, " \t");
+    for (size_t i = 0; i < ARRAY_SIZE(empty); i++) {
+        const size_t len = strlen(empty[i]);
+
+        if (strncmp(at, empty[i], len) == 0 && strchr("\r\n,}", at[len + strspn(at + len, " \t")]))
+            return true;
+    }
+    return strchr("\r\n", *at) != NULL && !has_block(text, key, at);
+}
+
+static bool has_used_word(const char *text, const char *word)
+{
+    for (const char *at = text; (at = find_word(text, at, word)) != NULL; at++) {
+        if (!is_empty_key(text, at, at + strlen(word)))
+            return true;
+    }
+    return false;
+}
+
+static bool has_our_words(const char *text, bool (*has)(const char *text, const char *word))
 {
     static const char *const words[] = {
         "loadBalancerIP", "loadBalancerIPs", "loadBalancerIPv6", "loadBalancerClass",
@@ -74,17 +118,22 @@ bool values_concern_us(const char *text)
     };
 
     for (size_t i = 0; i < ARRAY_SIZE(words); i++) {
-        if (has_word(text, words[i]))
+        if (has(text, words[i]))
             return true;
     }
-    return has_our_prefix(text) ||
+    return has_our_prefix(text);
+}
+
+bool values_concern_us(const char *text)
+{
+    return has_our_words(text, has_used_word) ||
            (has_word(text, "LoadBalancer") &&
             (has_field(text, "type", "LoadBalancer") || has_field(text, "Type", "LoadBalancer")));
 }
 
 bool text_concerns_us(const char *text)
 {
-    return values_concern_us(text) || has_word(text, "LoadBalancer") ||
+    return has_our_words(text, has_word) || has_word(text, "LoadBalancer") ||
            (text_has_kind(text, "Service") && has_field(text, "type", "LoadBalancer")) ||
            (text_has_kind(text, "Gateway") && has_word(text, "addresses"));
 }
