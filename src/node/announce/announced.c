@@ -55,4 +55,5 @@ void announced_done(struct announced *s)
     announced_set_ips(s, NULL, 0);
     s->rule = rule_unref(s->rule);
     s->watched = watched_free(s->watched);
+    free(TAKE(s->grace));
 }

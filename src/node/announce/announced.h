@@ -6,6 +6,7 @@
 #include "l2/l2_rule.h"
 #include "monitor/monitor_share.h"
 
+struct grace;
 struct party;
 struct watched;
 
@@ -20,6 +21,7 @@ struct announced {
     } ips;
     struct rule *rule;       /* the interfaces of Layer 2; NULL while it is not announced there */
     struct watched *watched; /* its addresses that this node probes (monitor/monitor.h) */
+    struct grace *grace;     /* how long its Pods have been unready (likewise); owned */
     struct party *parties;   /* its addresses that are not at rest (announce/handover.h) */
     struct monitor_share share; /* its addresses that another node probes */
     uint32_t ip_count;

@@ -29,10 +29,14 @@ static struct monitor_wish wish_of(const struct announcer *a, const struct annou
                                    const struct node_verdict *verdict,
                                    uint16_t ports[DECIDE_PORTS_MAX])
 {
-    uint32_t keeper = keeping_asker(a, s, verdict);
+    const uint32_t keeper = keeping_asker(a, s, verdict);
+    const bool has_affinity =
+        str_eq(verdict->service.service->service.session_affinity, "ClientIP");
 
     if ((!verdict->asks && keeper == 0) || announced_by(s, ANNOUNCE_LAYER2))
-        return (struct monitor_wish){0};
+        return (struct monitor_wish){.keeps_source = decide_is_local(&verdict->service),
+                                     .slices = verdict->service.slices,
+                                     .has_affinity = has_affinity};
     return (struct monitor_wish){
         .ips = verdict->ips,
         .ip_count = verdict->ip_count,
@@ -46,7 +50,7 @@ static struct monitor_wish wish_of(const struct announcer *a, const struct annou
                       : moves_by_port(verdict) ? COMPLAIN_OF_PORTS
                                                : COMPLAIN_OF_LINK,
         .slices = verdict->service.slices,
-        .has_affinity = str_eq(verdict->service.service->service.session_affinity, "ClientIP"),
+        .has_affinity = has_affinity,
     };
 }
 
@@ -88,7 +92,7 @@ void announcer_watch(struct announcer *a, struct announced *s, const struct node
     if (verdict != NULL && wish.ip_count == 0)
         others = others_of(s, verdict);
     monitor_count(a->monitor, &s->share, &others);
-    monitor_put(a->monitor, &s->watched, s, &wish);
+    monitor_put(a->monitor, &s->watched, &s->grace, s, &wish);
     s->has_failed_port = a->reachability != NULL && reachability_has_ports(a->reachability) &&
                          put_ports(a->reachability, s, verdict);
 }

@@ -76,6 +76,8 @@ static void end_round(struct monitor *m, struct asking *asking)
     bool may_complain = !asking->is_recalled; /* only our own evidence can move an IP */
     bool had_hops = *traced_finding(w->traced).text != '\0';
 
+    if (traced_finding(w->traced).cause == CAUSE_STARTING && !grace_is_running(w->grace, now))
+        monitor_hint(m, w, HINT_MOVED, 0);
     if (asking->lossy_port != 0)
         monitor_hint(m, w, w->scheduled.failures == 2 ? HINT_FAILED : HINT_DOUBT,
                      asking->lossy_port);
@@ -409,7 +411,6 @@ static void forget(struct monitor *m, struct watched *w)
         m->options.changed(m->options.arg, w->holder, &change);
     free(w->text);
     json_decref(w->problem);
-    free(w->grace);
     free(w);
 }
 
@@ -428,21 +429,22 @@ static struct watched *find(struct watched *first, struct ip ip, const struct mo
     return first;
 }
 
-/* Returns true if the last result may be out of date. */
-static bool update_grace(struct watched *w, const struct monitor_wish *wish, struct mono now)
+/* After a change of the unready endpoints. Returns true if the last probe may be out of date. */
+static bool follow_grace(struct monitor *m, struct watched *w, struct mono now)
 {
-    const struct grace_endpoints endpoints = {wish->slices, wish->keeps_source, wish->has_affinity};
+    const bool is_running = grace_is_running(w->grace, now);
 
-    return w->port_count > 0 && grace_update(&w->grace, &endpoints, now) &&
-           (w->scheduled.cause == CAUSE_STARTING) != grace_is_running(w->grace, now) &&
-           (w->scheduled.cause == CAUSE_STARTING || w->scheduled.cause == CAUSE_REFUSED);
+    if (traced_finding(w->traced).cause == CAUSE_STARTING && !is_running) {
+        traced_hint(w->traced, HINT_STARTED, 0);
+        monitor_report(m, w, NULL);
+    }
+    return w->scheduled.cause == (is_running ? CAUSE_REFUSED : CAUSE_STARTING);
 }
 
 static void update(struct monitor *m, struct watched *w, const struct monitor_wish *wish,
-                   struct mono now)
+                   bool is_outdated, struct mono now)
 {
     const struct schedule_place at = {wish->announcer, monitor_subnet_of(m, w->ip)};
-    const bool is_outdated = update_grace(w, wish, now);
 
     w->is_seen = true;
     w->answered = w->keeps_source == wish->keeps_source ? w->answered : 0;
@@ -475,23 +477,27 @@ static struct watched *watched_new(const void *holder, struct ip ip,
     return w;
 }
 
-void monitor_put(struct monitor *m, struct watched **of, const void *holder,
+void monitor_put(struct monitor *m, struct watched **of, struct grace **grace, const void *holder,
                  const struct monitor_wish *wish)
 {
-    struct mono now;
+    const struct grace_endpoints endpoints = {wish->slices, wish->keeps_source, wish->has_affinity};
+    const struct mono now = mono_now();
+    const bool differs = grace_update(grace, &endpoints, now);
 
     if (*of == NULL && wish->ip_count == 0)
         return;
-    now = mono_now();
+    for (struct watched *w = *of; w != NULL; w = w->next)
+        w->grace = *grace;
     for (size_t i = 0; i < wish->ip_count; i++) {
         struct watched *w = find(*of, wish->ips[i], wish);
 
         if (w == NULL) {
             w = watched_new(holder, wish->ips[i], wish);
+            w->grace = *grace;
             w->next = *of;
             *of = w;
         }
-        update(m, w, wish, now);
+        update(m, w, wish, differs && follow_grace(m, w, now), now);
     }
     while (*of != NULL) {
         struct watched *w = *of;
@@ -515,7 +521,6 @@ struct watched *watched_free(struct watched *first)
         first = w->next;
         free(w->text);
         json_decref(w->problem);
-        free(w->grace);
         free(w);
     }
     return NULL;

@@ -118,12 +118,15 @@ struct monitor_wish {
     uint32_t announcer; /* hash of the announcing node; changes when the address moves */
     bool is_steady;     /* another node than `announcer` may have kept the address */
     enum monitor_complaints complaints;
+    /* These and `keeps_source` count without `ips` too, because this node may probe them later. */
     struct object_list slices; /* their unready Pods may refuse connections: trace/grace_fsm.h */
     bool has_affinity;         /* sessionAffinity */
 };
 
-/* `of` is in the holder's record, NULL at first. Costs little when nothing has changed. */
-void monitor_put(struct monitor *m, struct watched **of, const void *holder,
+/* `of` and `grace` are in the holder's record, NULL at first. The holder releases `grace` with
+ * free(). Costs little when nothing has changed. */
+struct grace;
+void monitor_put(struct monitor *m, struct watched **of, struct grace **grace, const void *holder,
                  const struct monitor_wish *wish);
 
 /* The addresses of a holder that another node probes by Layer 2. They use up turns. */

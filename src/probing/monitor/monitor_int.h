@@ -15,12 +15,12 @@ struct watched {
     struct watched *next;       /* of the same holder */
     const void *holder;
     struct ip ip;
-    char *text;            /* of the cause in `scheduled`; owned; NULL while it answers */
-    json_t *problem;       /* likewise, from finding_problem_json */
-    uint64_t answered;     /* the ports that have ever accepted or refused a probe, by index */
-    uint64_t used;         /* those that have ever accepted one */
-    struct traced *traced; /* NULL until a probe is lost; the tracer owns it */
-    struct grace *grace;   /* owned */
+    char *text;                /* of the cause in `scheduled`; owned; NULL while it answers */
+    json_t *problem;           /* likewise, from finding_problem_json */
+    uint64_t answered;         /* the ports that have ever accepted or refused a probe, by index */
+    uint64_t used;             /* those that have ever accepted one */
+    struct traced *traced;     /* NULL until a probe is lost; the tracer owns it */
+    const struct grace *grace; /* of the holder */
     uint32_t announcer;
     uint32_t last_hop; /* hash of the node that answered last, or of the next hop probed last */
     uint32_t took_us, since_s;

@@ -2,9 +2,20 @@
 /* Reports what probes and hop tests have found. */
 #include "base/log.h"
 #include "model/finding_merge.h"
+#include "model/problem.h"
 #include "monitor/monitor_int.h"
 
 #include <time.h>
+
+/* A hop test gives the same advice if it sees which Pod refuses. */
+static void add_readiness(struct finding *f, const struct watched *w, struct arena *a)
+{
+    if (cause_outcome(f->cause) == OUTCOME_FAILS && f->problem != NULL &&
+        (f->problem->code == PROBLEM_PORT_REFUSES || f->problem->code == PROBLEM_NODE_REFUSES ||
+         f->problem->code == PROBLEM_PASSED_ON) &&
+        grace_has_expired(w->grace, NULL, mono_now()))
+        f->text = arena_printf(a, "%s. " PATH_UNREADY_ADVICE, f->text);
+}
 
 static struct finding finding_of(const struct monitor *m, const struct watched *w, struct arena *a)
 {
@@ -15,9 +26,13 @@ static struct finding finding_of(const struct monitor *m, const struct watched *
                                   .text = w->text != NULL ? w->text : "",
                                   .problem = finding_problem_decode(w->problem, a),
                                   .since_s = w->since_s};
-    struct finding f = finding_merge(&probe, &hops, a);
+    const bool is_overtaken =
+        hops.cause == CAUSE_STARTING &&
+        (cause_outcome(probe.cause) == OUTCOME_FAILS || probe.cause == CAUSE_NEVER_ANSWERED);
+    struct finding f = is_overtaken ? probe : finding_merge(&probe, &hops, a);
 
     own_share_add_finding(m, w, &f, a);
+    add_readiness(&f, w, a);
     return f;
 }
 

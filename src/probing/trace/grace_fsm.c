@@ -107,6 +107,15 @@ static bool add_former(struct grace *g, const struct grace *old, struct mono now
     return has_left;
 }
 
+static bool is_in_use(const struct grace *g, struct mono now)
+{
+    for (size_t i = 0; g != NULL && i < g->count; i++) {
+        if (!has_lingered(&g->items[i], now))
+            return true;
+    }
+    return false;
+}
+
 static bool replace(struct grace **at, const struct grace_endpoints *from, struct mono now)
 {
     CLEANUP(xfreep) struct grace *old = TAKE(*at);
@@ -118,7 +127,7 @@ static bool replace(struct grace **at, const struct grace_endpoints *from, struc
 
     differs |= add_former(g, old, now);
     if (endpoint_find(from->slices, endpoint_is_serving) == NULL)
-        g->idle_since = old != NULL ? mono_earlier(old->idle_since, now) : now;
+        g->idle_since = is_in_use(old, now) ? mono_earlier(old->idle_since, now) : now;
     if (g->count > 0)
         *at = TAKE(g);
     return differs;
@@ -134,6 +143,18 @@ bool grace_is_running(const struct grace *g, struct mono now)
 {
     for (size_t i = 0; g != NULL && i < g->count; i++) {
         if (!mono_is_set(g->items[i].left) && is_excused(g, &g->items[i], now))
+            return true;
+    }
+    return false;
+}
+
+bool grace_has_expired(const struct grace *g, const struct ip *endpoint, struct mono now)
+{
+    for (size_t i = 0; g != NULL && i < g->count; i++) {
+        const struct excused *e = &g->items[i];
+
+        if ((endpoint == NULL || ip_eq(e->ip, *endpoint)) && !mono_is_set(e->left) &&
+            !is_excused(g, e, now))
             return true;
     }
     return false;

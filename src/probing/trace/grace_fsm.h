@@ -20,10 +20,13 @@ struct grace_endpoints {
 /* Returns true if an endpoint has entered or left the list. */
 bool grace_update(struct grace **g, const struct grace_endpoints *from, struct mono now);
 
-/* These accept NULL. A hop test takes a while, so the last two include endpoints that have left the
- * list in the last few seconds. */
+/* These accept NULL. A hop test takes a while, so grace_has_endpoint and grace_on_node include
+ * endpoints that have left the list in the last few seconds. */
 bool grace_is_running(const struct grace *g, struct mono now);
 bool grace_has_endpoint(const struct grace *g, struct ip endpoint, struct mono now);
+
+/* Whether that endpoint, or any for NULL, is still only published but no longer excused. */
+bool grace_has_expired(const struct grace *g, const struct ip *endpoint, struct mono now);
 
 enum grace_share {
     GRACE_NONE,

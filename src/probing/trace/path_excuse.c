@@ -77,12 +77,26 @@ static void excuse_passed_on(struct path_evidence *e, const struct grace *g, str
                total_of(s, FATE_UNTRANSLATED) * (e->front.refused - seen) / probes);
 }
 
+static bool are_failing_overdue(const struct capture_summary *s, const struct grace *g,
+                                struct mono now)
+{
+    size_t count = 0;
+
+    for (const struct endpoint_tally *t = s->endpoints; t < s->endpoints + s->endpoint_count; t++) {
+        if (t->passed < t->tried && !grace_has_expired(g, &t->ip, now))
+            return false;
+        count += t->passed < t->tried;
+    }
+    return count > 0;
+}
+
 void path_excuse(struct path_evidence *e, const struct grace *g, struct mono now)
 {
     e->may_refuse = grace_is_running(g, now);
     for (size_t i = 0; i < e->node_count; i++) {
         excuse_endpoints(e, &e->nodes[i].summary, g, now);
         excuse_node(e, &e->nodes[i], g, now);
+        e->nodes[i].has_overdue = are_failing_overdue(&e->nodes[i].summary, g, now);
     }
     if (path_is_balanced(e))
         excuse_passed_on(e, g, now);

@@ -264,7 +264,10 @@ static void add_problem(struct text *t, const struct problem *p, const struct br
     if (s != NULL && s->endpoints_passing > 0 && s->endpoints_passing < s->endpoints_seen)
         text_printf(t, ". %u of %u tested endpoints respond", s->endpoints_passing,
                     s->endpoints_seen);
-    text_printf(t, ". %s %.*s", p->cause, (int)strlen(p->next) - 1, p->next);
+    if (s != NULL && hop->node->has_overdue && p->code == PROBLEM_POD_REFUSES)
+        text_printf(t, ". %s " PATH_UNREADY_ADVICE, p->cause);
+    else
+        text_printf(t, ". %s %.*s", p->cause, (int)strlen(p->next) - 1, p->next);
     if (s != NULL && hop->other_count > 0) {
         text_add(t, ". The same happens on ");
         text_add_names(t, hop->others, hop->other_count);
@@ -408,7 +411,6 @@ static void judge_starting(struct path_verdict *v, const struct path_evidence *e
     if (cause_outcome(f->cause) == OUTCOME_FAILS || refused == 0 ||
         (e->excused == 0 && (!e->may_refuse || probes->failed > 0)))
         return;
-    v->is_seen_by_probes = false;
     f->cause = CAUSE_STARTING;
     f->passed = probes->passed;
     f->tried = f->passed + refused;

@@ -13,6 +13,9 @@ enum { PATH_NODES_MAX = 8 }; /* a test samples so many BGP next hops */
 
 enum { PATH_TARGETS_MAX = 16 }; /* likewise, of the nodes that a Service is balanced to */
 
+#define PATH_UNREADY_ADVICE                                                                        \
+    "Find out why a Pod is not ready. With publishNotReadyAddresses, it gets connections anyway"
+
 /* Probes as their sender counts them. Those that came back to it are only in `returned`. */
 struct probe_tally {
     unsigned passed, failed, returned;
@@ -25,6 +28,7 @@ struct node_evidence {
     struct probe_tally direct; /* BGP: probes that were sent to this next hop, past the router */
     bool has_summary;
     struct capture_summary summary;
+    bool has_overdue; /* from trace/path_excuse.h: its failing endpoints are unready for too long */
 };
 
 /* Clients in other subnets reach a Layer 2 IP through a router, which has its own ARP cache. */

@@ -7,10 +7,11 @@
 
 /* What a background probe showed. */
 enum retest_hint {
-    HINT_PASSED, /* at the first attempt */
-    HINT_DOUBT,  /* a SYN was lost or refused */
-    HINT_FAILED, /* the same in two rounds in a row */
-    HINT_MOVED,  /* another node announces the IP now, or a Pod has started */
+    HINT_PASSED,  /* at the first attempt */
+    HINT_DOUBT,   /* a SYN was lost or refused */
+    HINT_FAILED,  /* the same in two rounds in a row */
+    HINT_MOVED,   /* another node announces the IP now, or a Pod's time to start has ended */
+    HINT_STARTED, /* no Pod is starting any more */
 };
 
 /* Zeroed at first. */
@@ -31,6 +32,7 @@ struct retest_context {
     bool do_probes_fail; /* the background probes count as failed */
     bool is_requested;   /* a user asked for this test */
     struct mono now;
+    bool may_refuse;   /* a Pod is still starting */
     bool is_unchanged; /* the verdict is like the confirmed result */
 };
 

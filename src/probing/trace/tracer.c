@@ -79,6 +79,7 @@ static void take_result(struct traced *s, const struct path_evidence *e, bool is
     struct retest_context context = {.interval_ns = o->interval_ns,
                                      .do_probes_fail = o->do_probes_fail(s->subject),
                                      .is_requested = is_requested,
+                                     .may_refuse = e->may_refuse,
                                      .now = mono_now()};
     CLEANUP(arena_freep) struct arena *a = arena_new();
     const struct path_verdict v = path_judge(e, a);

@@ -12,6 +12,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -33,6 +34,7 @@ struct fixture {
     struct link_hosts link;
     uint16_t second_port; /* 0: none */
     struct object_list slices;
+    struct grace *grace;
     unsigned changes;
     struct text told, shown;
 };
@@ -125,6 +127,7 @@ static int tear_down(void **state)
     prober_free(f->tools.prober);
     routes_free(f->tools.routes);
     watched_free(f->watched);
+    free(f->grace);
     assert_int_equal(event_base_get_num_events(f->base, EVENT_BASE_COUNT_ADDED), 0);
     event_base_free(f->base);
     text_done(&f->told);
@@ -168,7 +171,7 @@ static void put(struct fixture *f, const char *first, const char *second, bool i
         ips[wish.ip_count++] = ip(first);
     if (second != NULL)
         ips[wish.ip_count++] = ip(second);
-    monitor_put(f->monitor, &f->watched, f, &wish);
+    monitor_put(f->monitor, &f->watched, &f->grace, f, &wish);
 }
 
 /* What was reported since the last call. */
@@ -239,16 +242,23 @@ static void an_unready_pod_may_refuse_for_ten_minutes(void **state)
     f->slices = (struct object_list){(void *)items, 1};
     let_oak_answer(f);
     f->hosts[OAK].refuses = true;
+    put(f, NULL, NULL, false); /* another node probes it at first */
+    pass(f, 300000);
     put(f, V4, NULL, false);
-    pass(f, 595000);
+    pass(f, 295000);
     assert_string_equal(views(f), V4 " starting, 1 owners\n");
     assert_string_equal(told(f), "");
     pass(f, 50000);
     assert_non_null(strstr(told(f), V4 " lost: " V4 " port 80 refuses"));
+    assert_non_null(strstr(text_str(&f->shown), "why a Pod is not ready"));
 
+    f->slices.count = 0; /* it is scaled to zero */
     put(f, NULL, NULL, false);
+    pass(f, 20000);
+    f->slices.count = 1;
     put(f, V4, NULL, false);
     pass(f, 2000);
+    assert_string_equal(views(f), V4 " starting, 1 owners\n");
     pod.conditions.serving = TRI_TRUE;
     f->hosts[OAK].refuses = false;
     put(f, V4, NULL, false);

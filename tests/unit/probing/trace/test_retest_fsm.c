@@ -92,12 +92,55 @@ static void blocked_probes_stay_known_until_clients_fail(void **state)
     assert_false(r.has_result);
 }
 
+static void end_starting(struct retest *r, enum cause cause, bool may_refuse, int seconds)
+{
+    retest_end(r, &(struct path_verdict){.finding.cause = cause},
+               &(struct retest_context){
+                   .interval_ns = 30 * NS_PER_SEC, .may_refuse = may_refuse, .now = at(seconds)});
+}
+
+static void excused_refusals_outlast_a_lucky_probe_and_then_count(void **state)
+{
+    struct retest r = {0};
+
+    (void)state;
+    for (int s = 1; s < 600; s += 30) {
+        end_starting(&r, CAUSE_STARTING, true, s);
+        retest_hint(&r, HINT_PASSED, at(s + 1));
+        assert_true(retest_cause(&r, false) == CAUSE_STARTING && r.due.ns == at(s + 30).ns);
+    }
+    end_starting(&r, CAUSE_NOT_PROBED, true, 595);
+    assert_int_equal(retest_cause(&r, false), CAUSE_STARTING);
+    end_starting(&r, CAUSE_DEGRADED, false, 601);
+    retest_hint(&r, HINT_STARTED, at(602));
+    assert_int_equal(retest_cause(&r, false), CAUSE_DEGRADED);
+}
+
+static void excused_refusals_end_with_the_start_and_hide_nothing(void **state)
+{
+    struct retest r = {0};
+
+    (void)state;
+    end_starting(&r, CAUSE_STARTING, true, 1);
+    retest_hint(&r, HINT_STARTED, at(2));
+    assert_false(r.has_result);
+    end_starting(&r, CAUSE_STARTING, false, 3); /* this test began before */
+    assert_false(r.has_result);
+    end_starting(&r, CAUSE_STARTING, true, 10);
+    retest_hint(&r, HINT_FAILED, at(11));
+    assert_true(mono_is_due(r.due, at(11)));
+    end_starting(&r, CAUSE_DEGRADED, true, 14);
+    assert_int_equal(retest_cause(&r, false), CAUSE_NOT_PROBED); /* it needs a second test */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(partial_loss_counts_twice_and_outlasts_a_lucky_probe),
         cmocka_unit_test(an_unchanged_result_backs_off),
         cmocka_unit_test(false_alarms_back_off),
+        cmocka_unit_test(excused_refusals_outlast_a_lucky_probe_and_then_count),
+        cmocka_unit_test(excused_refusals_end_with_the_start_and_hide_nothing),
         cmocka_unit_test(blocked_probes_stay_known_until_clients_fail),
     };
 
