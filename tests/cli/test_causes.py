@@ -239,6 +239,60 @@ def test_one_pod_of_three_refuses_for_too_long(cluster):
     cluster.expect("degraded", "Pod web-1 has been unready")
 
 
+def publish_two(cluster, refusing, **conditions):
+    """Neither web-0 nor web-1 serves. A hop test has seen which of them refuse."""
+    publish_before_serving(cluster, None)
+    made = endpoints("web", ["elm", "fir"], **{"serving": False, **conditions})
+    edges = [{"hop": "endpoint", "node": cluster.owner, "endpoint": e["addresses"][0], "port": 80,
+              "tried": 4, "passed": 4 * (i not in refusing)}
+             for i, e in enumerate(made["endpoints"])]
+    for i, endpoint in enumerate(made["endpoints"]):
+        endpoint["targetRef"] = {"kind": "Pod", "name": f"web-{i}"}
+    cluster.api.put("endpointslices", made)
+    hops = {"edges": edges, "tried": 8, "passed": 8 - 4 * len(refusing)} if refusing else {}
+    cluster.report(cluster.prober, "starting", finding={"problem": ["port-refuses", VIP, "80"], **hops})
+
+
+@pytest.mark.parametrize(("ages", "refusing", "state", "words"), [
+    ((5000, 5), [], "untested", "Pod web-1 gets connections"), ((5000, 5), [1], "untested", "Pod web-1 gets connections"),
+    ((60, 5), [0], "untested", "Pod web-0 gets connections"), ((5000, 5), [0], "degraded", "Pod web-0 has been unready"),
+    ((5000, 5), [0, 1], "broken", "Pod web-0 has been unready")])
+def test_the_cause_names_the_pod_that_refuses(cluster, ages, refusing, state, words):
+    publish_two(cluster, refusing)
+    for i, age in enumerate(ages):
+        cluster.pod(unready_for(age), f"web-{i}")
+    cluster.expect(state, words)
+
+
+def test_the_loss_of_a_node_does_not_restart_a_start(cluster):
+    publish_two(cluster, [])
+    cluster.pod(unready_for(1500), "web-0")
+    status = unready_for(5)
+    status["conditions"].append({"type": "ContainersReady", "status": "False", "lastTransitionTime": ago(1500)})
+    cluster.pod(status)
+    cluster.expect("broken", "has been unready for 25m")
+
+
+def test_a_published_pod_refuses_while_it_terminates(cluster):
+    publish_two(cluster, [0, 1], terminating=True)
+    for name in ("web-0", "web-1"):
+        cluster.pod(unready_for(20), name)
+        cluster.api.objects["pods", "default", name]["metadata"]["deletionTimestamp"] = ago(0)
+    assert "targetPort" not in cluster.expect("broken", "Pod web-0 is terminating", "publishNotReadyAddresses")
+    publish_two(cluster, [0], terminating=True)
+    cluster.expect("untested", "one of its Pods is terminating", "Pod web-0 is terminating")
+    assert "web: one of its Pods is terminating" in cluster.ask("status").out
+
+
+def test_a_published_pod_answers_although_its_sidecar_crashes(cluster):
+    publish_before_serving(cluster, "accepted")
+    cluster.pod({"containerStatuses": [CRASH_LOOP]})
+    cluster.expect("healthy", "Pod web-1 is in CrashLoopBackOff")
+    assert "web: it answers, but one of its Pods is failing" in cluster.ask("status").out
+    cluster.report(cluster.prober, "starting")
+    cluster.expect("broken", "none of its Pods serves")
+
+
 def test_the_speakers_see_an_outage_that_is_older_than_the_pod(cluster):
     publish_before_serving(cluster, None)
     cluster.pod(unready_for(5))
@@ -288,6 +342,8 @@ def test_the_slices_of_a_service_without_a_selector(cluster):
     cluster.expect("untested")
     cluster.report(cluster.prober, "resolved", forwarding="")  # so the proxy is kube-proxy
     cluster.expect("broken", "EndpointSlice web-1 has no ports")
+    cluster.api.put("endpointslices", {**endpoints("web", IPS), "ports": [{"name": "", "protocol": "TCP"}]})
+    cluster.expect("broken", "EndpointSlice web-1 has no ports with a number")
     cluster.api.delete("endpointslices", "web-1", "default")
     cluster.expect("broken", "no EndpointSlice has the label kubernetes.io/service-name=web")
 

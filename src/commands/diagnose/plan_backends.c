@@ -90,7 +90,7 @@ static bool may_await_own_ip(const json_t *pods)
 
 static void explain_no_endpoints(struct plan_steps *h, const struct view *v, const json_t *pods)
 {
-    const json_t *worst = workload_worst_pod(pods, h->arena),
+    const json_t *worst = workload_worst_pod(pods, false, h->arena),
                  *pod = worst != NULL ? worst : first_live(pods);
     const char *node = workload_text(pod, "spec.nodeName");
 
@@ -126,6 +126,8 @@ static enum port_listing listing_of(struct object_list slices, const struct serv
                            : 0;
 
         for (size_t k = 0; k < count; k++) {
+            if (slice->ports[k].port == 0) /* it has no number */
+                continue;
             if (str_eq(slice->ports[k].name, port->name) &&
                 str_eq(slice->ports[k].protocol, port->protocol))
                 return PORT_LISTED;
@@ -288,7 +290,9 @@ static void suspect_slices(struct plan_steps *h, const struct view *v)
         return;
     while (!plan_has_ready_endpoint((struct object_list){&v->slices.items[i], 1}))
         i++;
-    h->evidence.portless = PROBLEM(h->arena, SLICE_WITHOUT_PORTS, v->slices.items[i]->meta.name);
+    h->evidence.portless =
+        PROBLEM(h->arena, SLICE_WITHOUT_PORTS, v->slices.items[i]->meta.name,
+                v->slices.items[i]->slice.port_count > 0 ? " with a number" : "");
     h->evidence.needs_ports = has_kube_proxy(v->plan);
     plan_suspect(h, (struct suspect){.problem = h->evidence.portless, .when = IF_REJECTED});
 }

@@ -534,7 +534,9 @@ static const char *remark_on(const struct plan_steps *h, struct arena *a)
     if (h->state == SERVICE_IDLE)
         return gist_of(h->problem->brief, a);
     if (h->is_starting)
-        return e->failing != NULL   ? "one of its Pods is failing"
+        return e->failing != NULL ? "one of its Pods is failing"
+               : h->problem->code == PROBLEM_POD_NOT_READY && h->problem != e->overdue
+                   ? "one of its Pods is terminating"
                : e->overdue != NULL ? "it is announced, but a Pod stays unready"
                                     : "it is announced, and its Pods are starting";
     if (h->cause == CAUSE_NEVER_ANSWERED)
@@ -547,6 +549,8 @@ static const char *remark_on(const struct plan_steps *h, struct arena *a)
         return "it answers, but no speaker reports it";
     if (e->ignored != NULL)
         return gist_of(e->ignored, a);
+    if (e->failing != NULL && h->state == SERVICE_HEALTHY)
+        return "it answers, but one of its Pods is failing";
     if (e->starting != NULL && h->state == SERVICE_HEALTHY)
         return e->lacks_serving ? "it answers, but its Pods are not ready"
                                 : "it answers, but not all of its Pods are ready";

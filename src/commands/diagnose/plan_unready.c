@@ -10,6 +10,29 @@ static bool is_overdue(const json_t *pod)
     return workload_unready_s(pod) >= ENDPOINT_START_S && !workload_has_ended(pod);
 }
 
+static const struct problem *published(const json_t *pod, const char *why, struct arena *a)
+{
+    return problem_with(PROBLEM(a, POD_NOT_READY, workload_text(pod, "metadata.name"),
+                                workload_text(pod, "metadata.namespace"), why),
+                        "It gets connections, and the IP stays announced, because the Service sets "
+                        "publishNotReadyAddresses",
+                        a);
+}
+
+/* `pod` is NULL if it is not known. */
+static const struct problem *starting_problem(const struct endpoint *e, const json_t *pod,
+                                              struct arena *a)
+{
+    const char *name = pod != NULL ? workload_text(pod, "metadata.name") : e->pod;
+    const char *why = pod != NULL ? workload_pod_problem(pod, a) : NULL;
+
+    if (pod != NULL && workload_has_ended(pod))
+        return published(pod, why != NULL ? why : "is terminating", a);
+    return PROBLEM(a, POD_STARTING,
+                   str_empty(name) ? "an endpoint" : arena_printf(a, "Pod %s", name),
+                   why != NULL ? why : "is not serving yet");
+}
+
 static const struct problem *overdue_problem(const json_t *pod, struct arena *a)
 {
     CLEANUP(text_done) struct text why = {0};
@@ -18,11 +41,7 @@ static const struct problem *overdue_problem(const json_t *pod, struct arena *a)
     text_add_age(&why, workload_unready_s(pod));
     text_printf(&why, ", since %s, and %s", workload_unready_since(pod),
                 workload_pod_problem(pod, a));
-    return problem_with(PROBLEM(a, POD_NOT_READY, workload_text(pod, "metadata.name"),
-                                workload_text(pod, "metadata.namespace"), text_str(&why)),
-                        "It gets connections, and the IP stays announced, because the Service sets "
-                        "publishNotReadyAddresses",
-                        a);
+    return published(pod, text_str(&why), a);
 }
 
 /* A Pod that is unready for too long, unless another one has become unready more recently. */
@@ -60,25 +79,46 @@ static const struct problem *stranded(const struct view *v, struct arena *a)
     return node != NULL ? node_reports_trouble(&v->plan->reports, node, a) : NULL;
 }
 
+static bool has_stopped_serving(const struct endpoint *e)
+{
+    return endpoint_is_only_published(e) && !endpoint_is_serving(e);
+}
+
+/* No Pod is starting, but one that terminates gets connections. */
+static void explain_terminating(struct plan_steps *h, const struct view *v, const json_t *pods)
+{
+    const struct endpoint *e = endpoint_find(v->slices, has_stopped_serving);
+    const json_t *pod = e != NULL ? workload_named(pods, e->pod) : NULL;
+    struct evidence *to = &h->evidence;
+
+    if (pod == NULL)
+        return;
+    to->starting = published(pod, "is terminating", h->arena);
+    to->lacks_serving = endpoint_find(v->slices, endpoint_is_serving) == NULL;
+    if (to->lacks_serving) {
+        to->stranded = stranded(v, h->arena);
+        to->stranded = to->stranded != NULL ? to->stranded : to->starting;
+    }
+}
+
 void plan_explain_unready(struct plan_steps *h, const struct view *v, const json_t *pods)
 {
     const struct endpoint *e = endpoint_find(v->slices, endpoint_is_starting);
-    const json_t *pod = e != NULL ? workload_worst_pod(pods, h->arena) : NULL;
+    const json_t *pod = e != NULL ? workload_worst_pod(pods, true, h->arena) : NULL;
     struct evidence *to = &h->evidence;
-    const char *name;
 
-    if (e == NULL || !endpoint_publishes_unready(&v->service->service))
+    if (!endpoint_publishes_unready(&v->service->service))
         return;
+    if (e == NULL) {
+        explain_terminating(h, v, pods);
+        return;
+    }
     if (workload_pod_fails(pod))
         to->failing =
             plan_step_problem(h, "endpoint", MARK_BROKEN, workload_not_ready(pod, h->arena));
     if (all_overdue(pods) != NULL)
         to->overdue = overdue_problem(all_overdue(pods), h->arena);
-    name = pod != NULL ? workload_text(pod, "metadata.name") : e->pod;
-    to->starting =
-        PROBLEM(h->arena, POD_STARTING,
-                str_empty(name) ? "an endpoint" : arena_printf(h->arena, "Pod %s", name),
-                pod != NULL ? workload_pod_problem(pod, h->arena) : "is not serving yet");
+    to->starting = starting_problem(e, pod, h->arena);
     to->lacks_serving = endpoint_find(v->slices, endpoint_is_serving) == NULL;
     if (to->lacks_serving)
         to->stranded = stranded(v, h->arena);
@@ -108,6 +148,7 @@ static const struct endpoint *unready_at(const struct path_edge *edge, struct ob
 
 struct blame {
     bool is_theirs;                /* unready Pods may have caused all failures */
+    const struct problem *culprit; /* the first of them that has refused, if that is known */
     const struct problem *overdue; /* one of those Pods is unready for too long */
 };
 
@@ -115,7 +156,6 @@ static struct blame blame_by_edges(const struct finding *f, struct object_list s
                                    const json_t *pods, const struct plan_steps *h)
 {
     struct blame b = {.is_theirs = true};
-    bool has_culprit = false;
 
     for (const struct path_edge *edge = f->edges; edge < f->edges + f->edge_count; edge++) {
         const struct endpoint *e = edge->passed < edge->tried ? unready_at(edge, slices) : NULL;
@@ -125,11 +165,12 @@ static struct blame blame_by_edges(const struct finding *f, struct object_list s
             (e == NULL ||
              (edge->hop == HOP_PROXY && edge->passed == 0 && !h->evidence.lacks_serving)))
             return (struct blame){0};
-        has_culprit |= pod != NULL;
+        if (pod != NULL && b.culprit == NULL)
+            b.culprit = starting_problem(e, pod, h->arena);
         if (is_overdue(pod) && b.overdue == NULL)
             b.overdue = overdue_problem(pod, h->arena);
     }
-    if (!has_culprit)
+    if (b.culprit == NULL)
         b.overdue = h->evidence.overdue;
     return b;
 }
@@ -145,7 +186,7 @@ static struct blame blame_of(const struct witnessed *w, const struct plan_steps 
         return (struct blame){0};
     if (f->edge_count == 0)
         return f->cause == CAUSE_STARTING || h->evidence.lacks_serving || is_one_probe
-                   ? (struct blame){true, h->evidence.overdue}
+                   ? (struct blame){.is_theirs = true, .overdue = h->evidence.overdue}
                    : (struct blame){0};
     if (f->cause == CAUSE_DEGRADED && f->problem != NULL &&
         f->problem->code != PROBLEM_POD_REFUSES && f->problem->code != PROBLEM_NODE_REFUSES)
@@ -171,8 +212,12 @@ void plan_judge_refusal(struct witnessed *w, const struct finding *reported,
     struct blame b;
 
     if (h->evidence.starting == NULL) {
-        if (w->interval_ms == 0) /* a report may be older than the endpoints */
-            f->cause = failure_of(f, false);
+        if (w->interval_ms != 0) /* a report may be older than the endpoints */
+            return;
+        /* A terminating Pod may refuse connections before its probe fails. */
+        b = f->cause == CAUSE_STARTING ? blame_of(w, h, p, part) : (struct blame){0};
+        f->cause = failure_of(f, false);
+        f->problem = b.culprit != NULL ? b.culprit : f->problem;
         return;
     }
     b = blame_of(w, h, p, part);
@@ -181,5 +226,8 @@ void plan_judge_refusal(struct witnessed *w, const struct finding *reported,
         f->problem = b.overdue;
     } else if (b.is_theirs && !is_judged) {
         f->cause = CAUSE_STARTING;
+        f->problem = b.culprit != NULL ? b.culprit : h->evidence.starting;
+    } else if (b.culprit != NULL && b.culprit->code == PROBLEM_POD_NOT_READY) {
+        f->problem = b.culprit; /* it has been terminating for too long */
     }
 }

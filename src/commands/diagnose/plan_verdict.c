@@ -241,6 +241,15 @@ static struct service_verdict unreachable(const struct evidence *e, const struct
 
 /* --- Pods that are starting --- */
 
+/* Unless no other Pod serves, a single success says nothing about the failing one. */
+static bool does_failing_pod_answer(const struct evidence *e, const struct witnessed *worst)
+{
+    const struct finding *f = worst != NULL ? &worst->finding : NULL;
+
+    return e->lacks_serving ||
+           (f != NULL && f->cause == CAUSE_ACCEPTED && f->tried > 0 && f->passed == f->tried);
+}
+
 /* Whether nothing but an unready Pod may stand between clients and the Service. The refusals of
  * probes were judged by diagnose/plan_unready.h. */
 static bool is_starting(const struct evidence *e, const struct witnessed *worst)
@@ -252,7 +261,8 @@ static bool is_starting(const struct evidence *e, const struct witnessed *worst)
         return false;
     if (e->not_from_here != NULL)
         return e->is_refused_here && (e->overdue == NULL || cause == CAUSE_STARTING);
-    if (cause == CAUSE_STARTING || (e->failing != NULL && e->doubt == NULL))
+    if (cause == CAUSE_STARTING ||
+        (e->failing != NULL && e->doubt == NULL && !does_failing_pod_answer(e, worst)))
         return true;
     return cause != CAUSE_ACCEPTED && !e->is_reached_from_here && e->doubt == NULL;
 }
@@ -310,13 +320,19 @@ static struct ending ending_of(const struct evidence *e, const struct witnessed 
     return (struct ending){.end = ", and answers", .is_healthy = true};
 }
 
-static struct ending unready_ending(const struct evidence *e)
+static struct ending unready_ending(const struct evidence *e, const struct witnessed *worst)
 {
+    const struct problem *p = worst != NULL ? worst->finding.problem : NULL;
+
+    if (p == NULL || (p->code != PROBLEM_POD_STARTING && p->code != PROBLEM_POD_NOT_READY))
+        p = e->starting; /* no test has shown which Pod refuses */
     if (e->failing != NULL)
         return (struct ending){.end = ", but one of its Pods is failing", .problem = e->failing};
+    if (p->code == PROBLEM_POD_NOT_READY)
+        return (struct ending){.end = ", but one of its Pods is terminating", .problem = p};
     if (e->overdue != NULL)
         return (struct ending){.end = ", but a Pod stays unready", .problem = e->overdue};
-    return (struct ending){.end = ", and its Pods are starting", .problem = e->starting};
+    return (struct ending){.end = ", and its Pods are starting", .problem = p};
 }
 
 static struct service_verdict unharmed(const struct evidence *e, struct ending r, struct arena *a)
@@ -338,9 +354,11 @@ static struct service_verdict unharmed(const struct evidence *e, struct ending r
 /* No connection is known to have succeeded. */
 static bool is_unserved(const struct evidence *e, const struct witnessed *worst)
 {
-    return !e->is_reached_from_here &&
-           (worst == NULL || (worst->finding.cause != CAUSE_ACCEPTED &&
-                              worst->finding.passed + worst->finding.clients_served == 0));
+    const struct finding *f = worst != NULL ? &worst->finding : &(struct finding){0};
+    const bool is_partial = f->cause == CAUSE_STARTING || f->cause == CAUSE_DEGRADED;
+
+    return !e->is_reached_from_here && f->cause != CAUSE_ACCEPTED && f->clients_served == 0 &&
+           !(is_partial && f->passed > 0);
 }
 
 static struct service_verdict announced(const struct evidence *e, const struct witnessed *worst,
@@ -355,10 +373,10 @@ static struct service_verdict announced(const struct evidence *e, const struct w
         return broken(e, " does not answer", e->portless, a);
     if (e->stranded != NULL && is_unserved(e, worst))
         return broken(e, " is announced, but none of its Pods serves", e->stranded, a);
-    if (e->failing != NULL && e->lacks_serving)
+    if (e->failing != NULL && e->lacks_serving && is_unserved(e, worst))
         return broken(e, " is announced, but none of its Pods serves", e->failing, a);
     if (is_starting(e, worst)) {
-        v = unharmed(e, unready_ending(e), a);
+        v = unharmed(e, unready_ending(e, worst), a);
         v.is_starting = true;
         return v;
     }
@@ -390,6 +408,8 @@ static void add_notes(struct service_verdict *v, const struct evidence *e, struc
 {
     if (v->is_starting && e->not_from_here != NULL)
         add_note(v, "This machine cannot connect yet");
+    if (v->state == SERVICE_HEALTHY && e->failing != NULL)
+        add_note(v, e->failing->brief);
     if (e->may_await_own_ip && v->problem == e->no_endpoints)
         add_note(v, "If these Pods need the Service's IP to become ready, set "
                     "publishNotReadyAddresses: true on the Service");

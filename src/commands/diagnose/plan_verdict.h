@@ -43,10 +43,10 @@ struct evidence {
     const char *other_protocol;         /* of a port that probes cannot test: "UDP" */
 
     /* From its Pods and their nodes. */
-    const struct problem *starting;       /* a published endpoint does not serve yet */
+    const struct problem *starting;       /* a published endpoint does not serve */
     const struct problem *failing;        /* a published Pod crashes, or cannot start */
     const struct problem *overdue;        /* all such Pods have been unready for too long */
-    const struct problem *stranded;       /* all are only published, and their nodes are lost */
+    const struct problem *stranded;       /* none serves, and all terminate or are on lost nodes */
     bool lacks_serving;                   /* all endpoints are only published */
     bool lacks_endpoints;                 /* none is ready or serving */
     const struct problem *idle;           /* its workload is scaled to zero */

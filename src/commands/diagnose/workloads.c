@@ -386,7 +386,7 @@ const struct problem *workload_not_ready(const json_t *pod, struct arena *a)
                        : NULL;
 }
 
-const json_t *workload_worst_pod(const json_t *pods, struct arena *a)
+const json_t *workload_worst_pod(const json_t *pods, bool prefers_new, struct arena *a)
 {
     const json_t *unready = NULL;
 
@@ -397,18 +397,27 @@ const json_t *workload_worst_pod(const json_t *pods, struct arena *a)
             continue;
         if (workload_pod_fails(pod))
             return pod;
-        unready = unready != NULL ? unready : pod;
+        if (unready == NULL ||
+            (prefers_new && workload_unready_s(pod) < workload_unready_s(unready)))
+            unready = pod;
     }
     return unready;
 }
 
 const char *workload_unready_since(const json_t *pod)
 {
-    const json_t *ready = item_with(workload_at(pod, "status.conditions"), "type", "Ready");
+    const json_t *conditions = workload_at(pod, "status.conditions");
+    const json_t *ready = item_with(conditions, "type", "Ready");
+    const json_t *containers = item_with(conditions, "type", "ContainersReady");
 
-    return str_eq(workload_text(ready, "status"), "True")
-               ? NULL
-               : workload_text(ready, "lastTransitionTime");
+    if (str_eq(workload_text(ready, "status"), "True"))
+        return NULL;
+    /* The loss of the Pod's node may rewrite Ready, but not ContainersReady. */
+    if (str_eq(workload_text(containers, "status"), "False") &&
+        *workload_text(containers, "lastTransitionTime") != '\0' &&
+        age_of(containers, "lastTransitionTime") > age_of(ready, "lastTransitionTime"))
+        return workload_text(containers, "lastTransitionTime");
+    return workload_text(ready, "lastTransitionTime");
 }
 
 int64_t workload_unready_s(const json_t *pod)

@@ -60,8 +60,9 @@ bool workload_pod_fails(const json_t *pod);
 bool workload_has_ended(const json_t *pod);
 /* workload_pod_problem as a problem; NULL if the Pod is ready. */
 const struct problem *workload_not_ready(const json_t *pod, struct arena *a);
-/* Among the Pods that have not ended, the first that fails, or else the first that is not ready. */
-const json_t *workload_worst_pod(const json_t *pods, struct arena *a);
+/* Among the Pods that have not ended, the first that fails, or else the first that is not ready.
+ * With `prefers_new`, that is the one that has become unready last. */
+const json_t *workload_worst_pod(const json_t *pods, bool prefers_new, struct arena *a);
 /* When the Pod became unready; "" if that is not known, and NULL if it is ready. */
 const char *workload_unready_since(const json_t *pod);
 int64_t workload_unready_s(const json_t *pod); /* the seconds since then, or 0 and -1 */
