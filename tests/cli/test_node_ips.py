@@ -78,6 +78,10 @@ def test_policy_local(plan):
     assert listed(ending, endpoint("198.18.0.2", "elm", ready=False)) == [OAK]
     assert listed(endpoint("198.18.0.1", "oak", ready=False), endpoint("198.18.0.2", "elm", ready=False)) == [OAK]
     assert listed() == [OAK]
+    published, draining = endpoint("198.18.0.2", "elm", ready=True, serving=False), {**ending, "conditions": {"terminating": True}}
+    assert listed(draining, published) == [OAK]
+    assert listed(published) == [ELM]
+    assert sorted(listed(endpoint("198.18.0.1", "oak", ready=True), published)) == sorted([OAK, ELM])
     new = service("web", externalTrafficPolicy="Local")
     assert "no ready node of pool nodes has a ready endpoint" in plan(node_pool(), *hosts(), new, endpoints("web"))["web"]
 

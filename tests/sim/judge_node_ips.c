@@ -112,8 +112,12 @@ static void check_list(int service)
 {
     const struct service_facts *s = &facts()->services[service];
     const unsigned listed = listed_nodes(s);
-    const unsigned fit = ready_nodes() & ~facts()->draining &
-                         (s->is_local ? facts()->endpoints[service].staying : ~0U);
+    const struct endpoint_facts *e = &facts()->endpoints[service];
+    const unsigned able = ready_nodes() & (s->is_local ? e->ready : ~0U);
+    const unsigned undrained = able & ~facts()->draining;
+    /* If only terminating Pods serve, all of their nodes are leaving, whether drained or not. */
+    const bool are_leaving = s->is_local && (e->ready & e->staying) == 0 && undrained != 0;
+    const unsigned fit = are_leaving ? able : undrained;
     const size_t wanted = (size_t)__builtin_popcount(fit) * (s->has_v4 + s->has_v6);
 
     if (s->node_ip_count == 0 &&

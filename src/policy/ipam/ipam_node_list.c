@@ -20,7 +20,8 @@ enum grade {
      * be true of all nodes, although they still serve clients. The same goes for a node whose Pod
      * is gone, because kube-proxy moves UDP flows to the next Pod only at listed IPs. */
     GRADE_DOUBTFUL,
-    GRADE_LEAVING, /* it is drained, or has only terminating endpoints */
+    GRADE_PUBLISHED, /* its Pods do not serve, while a terminating one still does */
+    GRADE_LEAVING,   /* it is drained, or has only terminating endpoints */
     GRADE_READY,
 };
 
@@ -120,8 +121,16 @@ bool has_host_endpoint(const struct ipam *m, const struct object *service)
 
 /* --- the list --- */
 
-static enum grade grade_of_endpoint(const struct endpoint *e)
+static bool is_draining(const struct endpoint *e)
 {
+    return endpoint_is_terminating(e) && endpoint_is_serving(e);
+}
+
+/* With publishNotReadyAddresses, a Pod that still serves gives way only to one that serves too. */
+static enum grade grade_of_endpoint(const struct endpoint *e, struct object_list slices)
+{
+    if (endpoint_counts(e) && !endpoint_is_serving(e) && endpoint_find(slices, is_draining) != NULL)
+        return GRADE_PUBLISHED;
     if (endpoint_is_staying(e))
         return GRADE_READY;
     return endpoint_counts(e) ? GRADE_LEAVING : GRADE_DOUBTFUL;
@@ -136,9 +145,12 @@ static enum grade best_endpoint(struct object_list slices, const char *node)
 
         for (size_t k = 0; k < slice->endpoint_count && best != GRADE_READY; k++) {
             const struct endpoint *e = &slice->endpoints[k];
+            enum grade grade;
 
-            if (grade_of_endpoint(e) > best && str_eq(e->node, node))
-                best = grade_of_endpoint(e);
+            if (!str_eq(e->node, node))
+                continue;
+            grade = grade_of_endpoint(e, slices);
+            best = grade > best ? grade : best;
         }
     }
     return best;
