@@ -114,8 +114,8 @@ enum { EXPIRE_S = 1 }; /* the shortest timeout, since 0 would delete the entry *
 struct closed_sweep {
     const struct ip *ips;
     size_t count;
-    uint32_t time_wait_s, close_s, established_s; /* each packet sets an entry's timeout to these */
-    bool is_liberal;                              /* conntrack checks no TCP windows */
+    uint32_t time_wait_s, close_s, syn_sent_s, established_s; /* the timeouts of these states */
+    bool is_liberal;                                          /* conntrack checks no TCP windows */
     struct mnl_socket *changer;
     netlink_fn other;
     void *arg;
@@ -131,15 +131,16 @@ static bool has_ended(void *arg, const struct nlmsghdr *entry)
            (uint64_t)f.expires_s + CONNTRACK_SILENT_S <= (f.is_reset ? s->close_s : s->time_wait_s);
 }
 
-/* A packet has arrived before the proxy had its rules. Later ones would bypass NAT and forwarding.
- */
+/* An entry from before the proxy's rules lets later packets bypass NAT and forwarding. That of an
+ * old SYN makes the packets of a connection on another node invalid, which stops their search. */
 static bool is_stuck(void *arg, const struct nlmsghdr *entry)
 {
+    const struct closed_sweep *s = arg;
     struct flow f;
 
-    (void)arg;
     return flow_decode(&f, netlink_payload(entry, 0)) && !f.is_answered &&
-           ip_eq(f.path.ip, f.path.endpoint);
+           (ip_eq(f.path.ip, f.path.endpoint) ||
+            (f.is_syn_sent && (uint64_t)f.expires_s + CONNTRACK_SILENT_S <= s->syn_sent_s));
 }
 
 static bool is_successor(void *arg, const struct nlmsghdr *entry)
@@ -182,7 +183,7 @@ static void sweep_entry(void *arg, const struct nlmsghdr *entry)
         (void)conntrack_delete_if(s->changer, entry, has_ended, s);
     else if (has_ended(s, entry))
         expire(s, entry);
-    else if (f.is_answered || !conntrack_delete_if(s->changer, entry, is_stuck, NULL))
+    else if (!is_stuck(s, entry) || !conntrack_delete_if(s->changer, entry, is_stuck, s))
         s->other(s->arg, entry);
 }
 
@@ -195,6 +196,7 @@ int conntrack_delete_closed(struct ip *ips, size_t count, netlink_fn other, void
         return -errno;
     s.time_wait_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_time_wait", 120);
     s.close_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_close", 10);
+    s.syn_sent_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_syn_sent", 120);
     s.established_s = conntrack_established_s();
     s.is_liberal = sysctl_digit(CONNTRACK_SYSCTL "tcp_be_liberal") == '1';
     qsort(ips, count, sizeof(*ips), ip_cmp_ptr);

@@ -66,6 +66,7 @@ bool flow_decode(struct flow *ret, struct rd payload)
                                   (f.is_offloaded && f.path.protocol == PROTOCOL_TCP));
     f.is_time_wait = tcp_state == TCP_CONNTRACK_TIME_WAIT;
     f.is_reset = tcp_state == TCP_CONNTRACK_CLOSE;
+    f.is_syn_sent = tcp_state == TCP_CONNTRACK_SYN_SENT;
     timeout = attribute_find(payload, CTA_TIMEOUT);
     f.expires_s = rd_u32(&timeout);
     if (!rd_done(&protocol) || !rd_done(&port) || !rd_done(&status) ||

@@ -31,7 +31,7 @@ struct flow {
     bool is_offloaded; /* to a flowtable; the kernel then lists neither a state nor a timeout */
     bool is_open;      /* a TCP connection that at most one side has closed */
     bool is_time_wait; /* one with two FINs, which may have come from the same side */
-    bool is_reset;
+    bool is_reset, is_syn_sent;
     uint32_t expires_s;
 };
 
