@@ -11,7 +11,7 @@ import pytest
 
 from lab import netns, without_unix_sockets
 from lab.folder import NODES, PATIENCE, binary
-from lab.forwarding import VIPS, Counter, broken, readable
+from lab.forwarding import VIPS, Counter, abandon, broken, readable
 from lab.netns import until
 from lab.programs import rules_process
 from lab.spread import Spread, block_gossip, busy, die, drop, entries, flush_conntrack, pass_again, protected, until_counts
@@ -147,6 +147,50 @@ def test_a_node_that_only_seems_dead(site, through, is_liberal):
     pass_again(site, "oak")
     until(lambda: entries(site, "fir") == 0, 2 * PATIENCE, "fir gives the connections back")
     assert broken(connections, 20000) == 0
+
+
+def test_a_connection_that_closes_during_the_adoption_does_not_hide_the_next_one(site):
+    """Behind a liberal entry node, the client's FIN takes the bypass. The adopted entry therefore stays half-closed."""
+    site.net.run("oak", "sysctl", "-qw", "net.netfilter.nf_conntrack_tcp_be_liberal=1")
+    site.net.run("fir", "sysctl", "-qw", "net.netfilter.nf_conntrack_tcp_timeout_close_wait=3600",  # as kube-proxy sets it
+                 "net.netfilter.nf_conntrack_tcp_timeout_unacknowledged=16")  # for quick renewals
+    site.steer("oak")
+    client, server = site.connect(VIPS[0], port=5001)
+    until_counts(site, protected=1)
+    block_gossip(site, "oak")
+    until_counts(site, "fir", adopted=1)
+    time.sleep(2)
+    for _ in range(2):  # the second connection gets another source port
+        server.close()
+        assert client.recv(1) == b""
+        client.close()
+        time.sleep(0.3)
+        client, server = site.connect(VIPS[0], port=5001)
+    assert "CLOSE_WAIT" in site.net.run("fir", "cat", "/proc/net/nf_conntrack")
+    pass_again(site, "oak")
+    until(lambda: "CLOSE_WAIT" not in site.net.run("fir", "cat", "/proc/net/nf_conntrack"), PATIENCE, "fir deletes its entry")
+    site.steer("fir")
+    assert broken([(client, server)]) == 0
+
+
+def test_an_unanswered_syn_does_not_hide_a_later_connection(site):
+    """The node oak has served a connection with these ports, so it drops their packets if they are invalid for its conntrack."""
+    site.steer("oak")
+    first = site.connect(VIPS[0], port=5001)
+    site.steer("elm")
+    assert broken([first]) == 0
+    abandon(first)
+    flush_conntrack(site, "oak")
+    site.steer("oak")
+    drop(site, "fir", "tcp dport 8080", "prerouting")
+    with pytest.raises(TimeoutError):
+        site.connect(VIPS[0], timeout=0.5, port=5001)
+    pass_again(site, "fir")
+    site.steer("fir")
+    second = site.connect(VIPS[0], port=5001)
+    site.steer("elm")
+    second[0].sendall(b"?")
+    assert readable([second[1]], PATIENCE) and second[1].recv(1) == b"?"
 
 
 def test_a_dying_node_that_denies_its_connections_causes_no_reset(site):

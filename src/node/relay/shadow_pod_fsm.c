@@ -139,6 +139,15 @@ static void add_record(struct shadow_work *w, enum handoff_step step, const stru
     shadow_work_add(w, s->peer, &f);
 }
 
+/* In an adopted record, `tries` says whether the entry node was alive at the previous renewal. */
+static void add_renewal(const struct shadow_pod *p, struct shadow_work *w, const struct shadow *s)
+{
+    add_record(w, SHADOW_RENEW, s);
+    w->flows[w->count - 1].result =
+        s->tries > 0 && p->hooks.health(p->hooks.arg, s->peer) == SHADOW_PEER_ALIVE ? HANDOFF_KNOWN
+                                                                                    : HANDOFF_OK;
+}
+
 /* A renewal comes before the tags, because a late one loses the connection. */
 void shadow_pod_next(struct shadow_pod *p, struct mono now, struct shadow_work *ret)
 {
@@ -152,7 +161,7 @@ void shadow_pod_next(struct shadow_pod *p, struct mono now, struct shadow_work *
     if (ret->count > 0)
         return;
     while (ret->count < BATCH && (s = shadow_next_in_pass(&p->adopted, now, p->renew_ns)) != NULL)
-        add_record(ret, SHADOW_RENEW, s);
+        add_renewal(p, ret, s);
     if (ret->count > 0)
         return;
     if (p->heard.count > 0) {
@@ -253,6 +262,7 @@ static void on_renewed(struct shadow_pod *p, struct mono now, const struct hando
 
     if (s == NULL)
         return;
+    s->tries = is_alive;
     if (f->result == HANDOFF_UNTRACKED ||
         (is_alive && mono_sub(now, s->at) >= RELEASED_NS + p->renew_ns))
         shadow_drop(&p->adopted, s);

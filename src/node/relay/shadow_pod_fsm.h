@@ -27,7 +27,7 @@ struct shadow_pod {
     struct shadow_table adopted; /* until the entry node has had time to claim them */
     struct shadow_work heard;    /* for SHADOW_TAG */
     uint32_t token;
-    int64_t renew_ns; /* between two renewals of an adopted entry; the caller sets it */
+    int64_t renew_ns; /* at most, between renewals of an adopted entry; the caller sets it */
     uint64_t adoptions, failures, returns; /* of connections */
 };
 

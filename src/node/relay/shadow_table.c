@@ -123,13 +123,15 @@ struct shadow *shadow_first(const struct shadow_table *t, uint8_t queue)
 struct shadow *shadow_next_in_pass(struct shadow_table *t, struct mono now, int64_t pause_ns)
 {
     const size_t count = t->records.count;
+    /* A full table must soon find its room again. */
+    const int64_t usual_ns = count == SHADOWS_MAX || (int64_t)count * CHECK_NS < SHADOW_PASS_NS
+                                 ? SHADOW_PASS_NS
+                                 : (int64_t)count * CHECK_NS;
     const bool has_doubled = pause_ns == 0 && count > t->pass_above;
     struct shadow *s = shadow_first(t, SHADOW_RESTING);
 
-    if (pause_ns == 0) /* a full table must soon find its room again */
-        pause_ns = count == SHADOWS_MAX || (int64_t)count * CHECK_NS < SHADOW_PASS_NS
-                       ? SHADOW_PASS_NS
-                       : (int64_t)count * CHECK_NS;
+    if (pause_ns == 0 || usual_ns < pause_ns)
+        pause_ns = usual_ns;
     if (t->pass_left == 0 && (mono_sub(now, t->pass_at) >= pause_ns || has_doubled)) {
         t->pass_left = t->lengths[SHADOW_RESTING] + 1;
         t->pass_at = now;

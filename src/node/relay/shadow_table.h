@@ -48,8 +48,8 @@ void shadow_move(struct shadow_table *t, struct shadow *s, uint8_t queue); /* to
 struct shadow *shadow_first(const struct shadow_table *t, uint8_t queue);  /* or NULL */
 
 #define SHADOW_PASS_NS (15 * NS_PER_SEC)
-/* The next record of the pass, or NULL. A pass begins after `pause_ns`. With 0, the pause grows
- * with the table, and a pass also begins when the table has doubled. */
+/* The next record of the pass, or NULL. The pause between passes grows with the table, up to
+ * `pause_ns`. With 0, it has no limit, and a pass also begins when the table has doubled. */
 struct shadow *shadow_next_in_pass(struct shadow_table *t, struct mono now, int64_t pause_ns);
 
 /* A request to the kernel. Start with zeros. */

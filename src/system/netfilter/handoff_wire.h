@@ -75,7 +75,9 @@ enum handoff_step {
      * `attempt` to the errno. */
     SHADOW_ADOPT,
     SHADOW_THAW,
-    SHADOW_RENEW, /* keeps an adopted entry from expiring. HANDOFF_OK: it is open */
+    /* Keeps an adopted entry from expiring. HANDOFF_OK: it is open. The flow comes with
+     * HANDOFF_KNOWN if its entry node has had time for a claim. */
+    SHADOW_RENEW,
 };
 enum { HANDOFF_STEPS = SHADOW_RENEW + 1 };
 

@@ -179,15 +179,25 @@ static enum handoff_result adopt(struct mnl_socket *nl, struct handoff_flow *f,
     return HANDOFF_KERNEL;
 }
 
-/* While the client's packets take the bypass, the entry sees neither ACKs nor a reset. */
+/* The Pod has closed its side, and the client's answer has taken the bypass. The entry node would
+ * have claimed the connection if it were still open there. */
+static bool has_closed_unseen(const struct tcp_entry *e, const struct handoff_flow *f)
+{
+    return f->result == HANDOFF_KNOWN && e->state != TCP_CONNTRACK_ESTABLISHED &&
+           e->has_reply_ack && !e->has_original_ack;
+}
+
+/* While the client's packets take the bypass, the entry sees no ACK, FIN or reset from it. */
 static enum handoff_result renew(struct mnl_socket *nl, const struct handoff_flow *f,
                                  uint32_t established_s)
 {
     struct tcp_entry e, bypass;
-    const bool is_open = tcp_entry_find_taken(nl, f, &e);
+    bool is_open = tcp_entry_find_taken(nl, f, &e);
     const bool has_bypass = tcp_entry_find_bypass(nl, f, &bypass);
     const bool is_reset = has_bypass && bypass.state == TCP_CONNTRACK_CLOSE;
 
+    if (is_open && has_closed_unseen(&e, f))
+        is_open = tcp_entry_change(nl, tcp_entry_write_delete, &e) < 0;
     e.expires_s = is_reset ? RESET_S : established_s;
     if (is_open && e.state == TCP_CONNTRACK_ESTABLISHED)
         (void)tcp_entry_change(nl, tcp_entry_write_timeout, &e); /* the next call tries again */

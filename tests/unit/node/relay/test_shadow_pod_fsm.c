@@ -417,6 +417,30 @@ static void the_minute_also_holds_if_the_peer_is_back_at_once(void **state)
     assert_in_range(work_for(300, SHADOW_RENEW, HANDOFF_OK), 5, 6);
 }
 
+static enum handoff_result next_renewal(void)
+{
+    enum handoff_result result;
+
+    lab.now = mono_add(lab.now, SHADOW_PASS_NS);
+    assert_true(asks() && lab.work.step == SHADOW_RENEW);
+    result = lab.work.flows[0].result;
+    answer(HANDOFF_OK);
+    return result;
+}
+
+static void a_renewal_says_whether_the_peer_has_had_time_for_a_claim(void **state)
+{
+    (void)state;
+    lab.pod.renew_ns = 75 * NS_PER_SEC;
+    (void)adopt_one();
+    assert_int_equal(next_renewal(), HANDOFF_OK);
+    lab.health[ENTRY] = SHADOW_PEER_ALIVE;
+    assert_int_equal(next_renewal(), HANDOFF_OK);
+    assert_int_equal(next_renewal(), HANDOFF_KNOWN);
+    lab.health[ENTRY] = SHADOW_PEER_UNSURE;
+    assert_int_equal(next_renewal(), HANDOFF_OK);
+}
+
 static void renewals_end_with_the_connection_but_not_with_an_error(void **state)
 {
     (void)state;
@@ -612,6 +636,7 @@ int main(void)
         TEST(adoptions_come_first_and_renewals_before_tags),
         TEST(renewals_go_on_until_the_peer_has_been_alive_for_a_minute),
         TEST(the_minute_also_holds_if_the_peer_is_back_at_once),
+        TEST(a_renewal_says_whether_the_peer_has_had_time_for_a_claim),
         TEST(renewals_end_with_the_connection_but_not_with_an_error),
         TEST(a_clients_next_adopted_connection_replaces_the_record),
         TEST(a_returning_peer_learns_of_the_adoption_even_without_a_bypass),

@@ -346,6 +346,41 @@ static void a_renewal_keeps_an_established_entry(void **state)
     assert_false(has_long_timeout(lab.client, lab.service));
 }
 
+static void an_entry_that_has_missed_the_clients_fin_ends_without_a_claim(void **state)
+{
+    lab_begin(state);
+    adopt();
+    assert_true(lab_passes(lab.pod, lab.source, ACK));
+    lab.flow.result = HANDOFF_KNOWN;
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_OK);
+    assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
+    lab.flow.result = HANDOFF_OK;
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_OK);
+    lab.flow.result = HANDOFF_KNOWN;
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_UNTRACKED);
+    assert_false(has_bypass());
+}
+
+static void a_half_closed_entry_stays_if_it_hears_the_client(void **state)
+{
+    lab_begin(state);
+    adopt();
+    assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
+    assert_true(lab_passes(lab.client, lab.service, ACK));
+    lab.flow.result = HANDOFF_KNOWN;
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_OK);
+}
+
+static void a_half_closed_entry_stays_if_it_has_been_idle(void **state)
+{
+    lab_begin(state);
+    protect();
+    assert_true(lab_passes(lab.source, lab.pod, FIN | ACK));
+    assert_int_equal(lab_step(SHADOW_ADOPT), HANDOFF_OK);
+    lab.flow.result = HANDOFF_KNOWN;
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_OK);
+}
+
 static void a_reset_through_the_bypass_ends_the_entry(void **state)
 {
     lab_begin(state);
@@ -449,6 +484,9 @@ int main(void)
         TEST(the_freeze_stops_new_entries_between_the_two_ips_until_the_thaw),
         TEST(the_freeze_covers_the_ip_that_the_pod_sees_even_after_a_closed_connection),
         TEST(a_renewal_keeps_an_established_entry),
+        TEST(an_entry_that_has_missed_the_clients_fin_ends_without_a_claim),
+        TEST(a_half_closed_entry_stays_if_it_hears_the_client),
+        TEST(a_half_closed_entry_stays_if_it_has_been_idle),
         TEST(a_reset_through_the_bypass_ends_the_entry),
         TEST(the_bypass_ends_with_the_connection),
         TEST(a_renewal_spares_the_next_connection_with_the_same_source),
