@@ -38,7 +38,7 @@ static bool put(const char *states, bool is_local, int64_t seconds)
                                      .endpoint_count = strlen(states)}};
     struct object *items[] = {&slice};
 
-    for (size_t i = 0; states[i] != '\0'; i++) {
+    for (size_t i = 0; i < PODS && states[i] != '\0'; i++) {
         endpoints[i].node = nodes[i];
         endpoints[i].addresses = (struct string_list){&addresses[i], 1};
         endpoints[i].conditions.serving = states[i] == 'u' ? TRI_FALSE : TRI_TRUE;
