@@ -85,7 +85,7 @@ static void update(int node, int service)
     struct port *coming = &p->coming[service];
     const struct port now = {s->is_local && s->has_v4, s->is_local && s->has_v6,
                              s->is_local &&
-                                 (facts()->endpoints[service].ready & NODE_BIT(node)) != 0};
+                                 (facts()->endpoints[service].staying & NODE_BIT(node)) != 0};
     struct update *u;
 
     if (now.has_v4 == coming->has_v4 && now.has_v6 == coming->has_v6 &&
