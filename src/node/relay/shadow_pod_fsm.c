@@ -4,6 +4,7 @@
 #include "base/macro.h"
 
 #define RELEASED_NS (60 * NS_PER_SEC) /* a live entry node has sent all its shadows by then */
+#define CLAIM_NS (15 * NS_PER_SEC)    /* it has usually claimed its connections after 5 s */
 #define TOKEN_NS NS_PER_SEC /* a claim is as old as its token, and no node reboots in this time */
 
 enum {
@@ -140,12 +141,14 @@ static void add_record(struct shadow_work *w, enum handoff_step step, const stru
 }
 
 /* In an adopted record, `tries` says whether the entry node was alive at the previous renewal. */
-static void add_renewal(const struct shadow_pod *p, struct shadow_work *w, const struct shadow *s)
+static void add_renewal(const struct shadow_pod *p, struct mono now, struct shadow_work *w,
+                        const struct shadow *s)
 {
+    const bool is_back = s->tries > 0 && mono_sub(now, s->at) >= CLAIM_NS &&
+                         p->hooks.health(p->hooks.arg, s->peer) == SHADOW_PEER_ALIVE;
+
     add_record(w, SHADOW_RENEW, s);
-    w->flows[w->count - 1].result =
-        s->tries > 0 && p->hooks.health(p->hooks.arg, s->peer) == SHADOW_PEER_ALIVE ? HANDOFF_KNOWN
-                                                                                    : HANDOFF_OK;
+    w->flows[w->count - 1].result = is_back ? HANDOFF_KNOWN : HANDOFF_OK;
 }
 
 /* A renewal comes before the tags, because a late one loses the connection. */
@@ -161,7 +164,7 @@ void shadow_pod_next(struct shadow_pod *p, struct mono now, struct shadow_work *
     if (ret->count > 0)
         return;
     while (ret->count < BATCH && (s = shadow_next_in_pass(&p->adopted, now, p->renew_ns)) != NULL)
-        add_renewal(p, ret, s);
+        add_renewal(p, now, ret, s);
     if (ret->count > 0)
         return;
     if (p->heard.count > 0) {

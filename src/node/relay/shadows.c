@@ -27,6 +27,8 @@
 #define REST_NS (5 * NS_PER_SEC)
 #define SEEK_NS (5 * NS_PER_SEC) /* a Pod that no peer has can get connections for ever */
 #define WARN_NS (10 * NS_PER_SEC)
+#define RENEW_MIN_NS NS_PER_SEC /* a renewal also removes the entries of closed connections */
+#define RENEW_EACH_NS (5 * NS_PER_MS)
 
 enum {
     LIST_SHARE = 20,      /* listings take at most this fraction of the time */
@@ -292,6 +294,7 @@ static int64_t renew_ns(void)
 static void note_adoption(struct shadows *s, struct mono now)
 {
     const bool adopts = s->pod_work.count > 0 && s->pod_work.step == SHADOW_ADOPT;
+    int64_t quick_ns;
 
     if (adopts && !mono_is_set(s->adoption_began)) {
         s->adoption_began = now;
@@ -316,6 +319,8 @@ static void note_adoption(struct shadows *s, struct mono now)
                  F_U("failed", s->pod.failures - s->failures),
                  F_U("ms", (uint64_t)(mono_sub(now, s->adoption_began) / NS_PER_MS)));
     s->adoption_began = (struct mono){0};
+    quick_ns = RENEW_MIN_NS + RENEW_EACH_NS * (int64_t)s->pod.adopted.records.count;
+    s->pod.renew_ns = quick_ns < s->pod.renew_ns ? quick_ns : s->pod.renew_ns;
 }
 
 /* A node that is dying can still answer a search, without knowing its connections any more. */

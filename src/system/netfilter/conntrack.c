@@ -194,7 +194,7 @@ int conntrack_delete_closed(struct ip *ips, size_t count, netlink_fn other, void
 
     if (nl == NULL)
         return -errno;
-    s.time_wait_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_time_wait", 120);
+    s.time_wait_s = conntrack_time_wait_s();
     s.close_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_close", 10);
     s.syn_sent_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_syn_sent", 120);
     s.established_s = conntrack_established_s();
@@ -206,6 +206,11 @@ int conntrack_delete_closed(struct ip *ips, size_t count, netlink_fn other, void
 bool conntrack_adopts_connections(void)
 {
     return !sysctl_is_off(CONNTRACK_SYSCTL "tcp_loose");
+}
+
+uint32_t conntrack_time_wait_s(void)
+{
+    return sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_time_wait", 120);
 }
 
 uint32_t conntrack_established_s(void)

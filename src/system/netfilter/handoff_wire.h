@@ -75,7 +75,7 @@ enum handoff_step {
      * `attempt` to the errno. */
     SHADOW_ADOPT,
     SHADOW_THAW,
-    /* Keeps an adopted entry from expiring. HANDOFF_OK: it is open. The flow comes with
+    /* Keeps an adopted entry from expiring. HANDOFF_OK: it is still there. The flow comes with
      * HANDOFF_KNOWN if its entry node has had time for a claim. */
     SHADOW_RENEW,
 };

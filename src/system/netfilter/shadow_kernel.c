@@ -187,6 +187,16 @@ static bool has_closed_unseen(const struct tcp_entry *e, const struct handoff_fl
            e->has_reply_ack && !e->has_original_ack;
 }
 
+/* A closed entry is liberal too, and would capture the client's next connection. A sweep can come
+ * too late for that. Returns whether the entry is still there. */
+static bool awaits_silence(struct mnl_socket *nl, const struct tcp_entry *e,
+                           const struct handoff_flow *f)
+{
+    return tcp_entry_was_taken(e, f) && e->state == TCP_CONNTRACK_TIME_WAIT &&
+           ((uint64_t)e->expires_s + CONNTRACK_SILENT_S > conntrack_time_wait_s() ||
+            tcp_entry_change(nl, tcp_entry_write_delete, e) < 0);
+}
+
 /* While the client's packets take the bypass, the entry sees no ACK, FIN or reset from it. */
 static enum handoff_result renew(struct mnl_socket *nl, const struct handoff_flow *f,
                                  uint32_t established_s)
@@ -198,12 +208,13 @@ static enum handoff_result renew(struct mnl_socket *nl, const struct handoff_flo
 
     if (is_open && has_closed_unseen(&e, f))
         is_open = tcp_entry_change(nl, tcp_entry_write_delete, &e) < 0;
-    e.expires_s = is_reset ? RESET_S : established_s;
-    if (is_open && e.state == TCP_CONNTRACK_ESTABLISHED)
+    if (is_open && e.state == TCP_CONNTRACK_ESTABLISHED) {
+        e.expires_s = is_reset ? RESET_S : established_s;
         (void)tcp_entry_change(nl, tcp_entry_write_timeout, &e); /* the next call tries again */
+    }
     if (has_bypass && (!is_open || is_reset))
         (void)tcp_entry_change(nl, tcp_entry_write_delete_bypass, &bypass); /* or it expires */
-    return is_open ? HANDOFF_OK : HANDOFF_UNTRACKED;
+    return is_open || awaits_silence(nl, &e, f) ? HANDOFF_OK : HANDOFF_UNTRACKED;
 }
 
 /* --- any node --- */

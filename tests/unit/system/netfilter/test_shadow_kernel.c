@@ -361,6 +361,22 @@ static void an_entry_that_has_missed_the_clients_fin_ends_without_a_claim(void *
     assert_false(has_bypass());
 }
 
+static void a_closed_entry_ends_once_it_is_silent(void **state)
+{
+    struct tcp_entry e;
+
+    lab_begin(state);
+    adopt();
+    assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
+    assert_true(lab_passes(lab.client, lab.service, FIN | ACK));
+    assert_true(lab_passes(lab.pod, lab.source, ACK));
+    lab_set_timeout(lab.client, lab.service, 1000);
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_OK);
+    lab_set_timeout(lab.client, lab.service, 100);
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_UNTRACKED);
+    assert_int_not_equal(tcp_entry_find(lab.nl, lab.client, lab.service, &e), 0);
+}
+
 static void a_half_closed_entry_stays_if_it_hears_the_client(void **state)
 {
     lab_begin(state);
@@ -485,6 +501,7 @@ int main(void)
         TEST(the_freeze_covers_the_ip_that_the_pod_sees_even_after_a_closed_connection),
         TEST(a_renewal_keeps_an_established_entry),
         TEST(an_entry_that_has_missed_the_clients_fin_ends_without_a_claim),
+        TEST(a_closed_entry_ends_once_it_is_silent),
         TEST(a_half_closed_entry_stays_if_it_hears_the_client),
         TEST(a_half_closed_entry_stays_if_it_has_been_idle),
         TEST(a_reset_through_the_bypass_ends_the_entry),
