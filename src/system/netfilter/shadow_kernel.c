@@ -214,6 +214,8 @@ static enum handoff_result renew(struct mnl_socket *nl, const struct handoff_flo
     }
     if (has_bypass && (!is_open || is_reset))
         (void)tcp_entry_change(nl, tcp_entry_write_delete_bypass, &bypass); /* or it expires */
+    if (is_reset) /* without the bypass, the next renewal would revive the entry */
+        return HANDOFF_UNTRACKED;
     return is_open || awaits_silence(nl, &e, f) ? HANDOFF_OK : HANDOFF_UNTRACKED;
 }
 

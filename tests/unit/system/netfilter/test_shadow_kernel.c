@@ -402,7 +402,7 @@ static void a_reset_through_the_bypass_ends_the_entry(void **state)
     lab_begin(state);
     adopt();
     assert_true(lab_passes(lab.source, lab.pod, RST));
-    (void)lab_step(SHADOW_RENEW);
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_UNTRACKED);
     assert_in_range(lab_entry(lab.client, lab.service).expires_s, 0, 10);
     assert_false(has_bypass());
 }
