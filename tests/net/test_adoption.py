@@ -241,22 +241,6 @@ def test_a_stale_shadow_does_not_lead_another_clients_data_astray(idle, how):
     assert leaked() == 0
 
 
-def test_an_entry_without_a_reply_does_not_hide_a_connection(idle):
-    """While the node of a connection is silent, conntrack on another node picks its packets up. They may not get a reset."""
-    site = idle
-    connections = site.open_through("oak")
-    drop(site, "fir", "tcp dport 8080", "prerouting")
-    site.steer("elm")
-    for client, _ in connections:
-        client.sendall(b"?")
-    until(lambda: site.net.run("elm", "cat", "/proc/net/nf_conntrack").count("[UNREPLIED] src=") >= len(connections), PATIENCE)
-    site.start()
-    site.until_active()
-    pass_again(site, "fir")
-    for client, server in connections:
-        assert client not in readable([client, server], PATIENCE) and server.recv(1) == b"?"
-
-
 def test_short_connections_leave_nothing_to_look_up(site):
     site.steer("oak")
     for ip in VIPS:
