@@ -105,6 +105,7 @@ void plan_explain_unready(struct plan_steps *h, const struct view *v, const json
 {
     const struct endpoint *e = endpoint_find(v->slices, endpoint_is_starting);
     const json_t *pod = e != NULL ? workload_worst_pod(pods, true, h->arena) : NULL;
+    const json_t *overdue = e != NULL ? all_overdue(pods) : NULL;
     struct evidence *to = &h->evidence;
 
     if (!endpoint_publishes_unready(&v->service->service))
@@ -116,8 +117,8 @@ void plan_explain_unready(struct plan_steps *h, const struct view *v, const json
     if (workload_pod_fails(pod))
         to->failing =
             plan_step_problem(h, "endpoint", MARK_BROKEN, workload_not_ready(pod, h->arena));
-    if (all_overdue(pods) != NULL)
-        to->overdue = overdue_problem(all_overdue(pods), h->arena);
+    if (overdue != NULL)
+        to->overdue = overdue_problem(overdue, h->arena);
     to->starting = starting_problem(e, pod, h->arena);
     to->lacks_serving = endpoint_find(v->slices, endpoint_is_serving) == NULL;
     if (to->lacks_serving)

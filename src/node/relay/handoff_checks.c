@@ -220,9 +220,11 @@ enum handoff_result handoff_checks_shadow(struct handoff_checks *c, struct hando
 {
     const char *node = node_of(c, f->pod.ip);
 
-    if (node == NULL && unlisted_get(c, f->pod.ip)->node[0] == '\0')
-        return HANDOFF_NO_ENDPOINT;
-    node = node != NULL ? node : unlisted_get(c, f->pod.ip)->node;
+    if (node == NULL) {
+        node = unlisted_get(c, f->pod.ip)->node;
+        if (*node == '\0')
+            return HANDOFF_NO_ENDPOINT;
+    }
     if (str_eq(node, c->options->node))
         return HANDOFF_LOCAL_POD;
     *ret_node = node;

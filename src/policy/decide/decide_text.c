@@ -287,6 +287,7 @@ static const char *why_yielded(const struct decide_world *w, const struct decide
 static void add_node_sentence(struct text *t, const struct decide_world *w,
                               const struct decide_service *s, size_t node, enum decide_step l)
 {
+    const char *yield = l == STEP_NO_LOCAL_ENDPOINT ? why_yielded(w, s, node) : NULL;
     const struct decide_node *n = &w->nodes[node];
 
     if (l == STEP_NO_LOCAL_ENDPOINT && s->sharing != NULL) {
@@ -294,9 +295,9 @@ static void add_node_sentence(struct text *t, const struct decide_world *w,
                     node_name(w, node));
         return;
     }
-    if (l == STEP_NO_LOCAL_ENDPOINT && why_yielded(w, s, node) != NULL) {
+    if (yield != NULL) {
         text_printf(t, "node %s yields, because %s (annotation " ANNOTATION_YIELD ")",
-                    node_name(w, node), why_yielded(w, s, node));
+                    node_name(w, node), yield);
         return;
     }
 

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "probe/own_station.h"
 
-#include "base/fd.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "net/sysctl.h"
 
 #include <string.h>
 
@@ -44,12 +44,9 @@ static void find_vrf(const struct interface *i, void *arg)
 static uint64_t arp_ignore_of(const char *interface)
 {
     CLEANUP(xfreep) char *path = xasprintf("/proc/sys/net/ipv4/conf/%s/arp_ignore", interface);
-    CLEANUP(text_done) struct text value = {0};
-    CLEANUP(err_done) struct err ignored = {0};
+    const char digit = sysctl_digit(path);
 
-    if (file_read(&value, path, 16, &ignored) < 0 || value.len != 2)
-        return ANSWER_UNKNOWN;
-    return (uint64_t)(value.chars[0] - '0');
+    return digit != '\0' ? (uint64_t)(digit - '0') : ANSWER_UNKNOWN;
 }
 
 /* With strictARP, IPVS keeps the IPs of all Services on another interface, and sets arp_ignore. */
