@@ -9,9 +9,8 @@
 #include <string.h>
 #include <time.h>
 
-#define RETRY_NS                                                                                   \
-    (1800 * NS_PER_SEC) /* a controller retries, and repeats its Event, within this                \
-                         */
+/* The DaemonSet and ReplicaSet controllers retry within this time, and repeat their Event. */
+#define RETRY_NS (1800 * NS_PER_SEC)
 
 static const json_t *list_of(const struct plan *p, enum workload_list list, struct arena *a)
 {

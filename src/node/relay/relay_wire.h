@@ -5,8 +5,9 @@
  * A hello is a gossip user message. It tells a speaker where the sender is on one link:
  *
  *     "SLBF" | flags 1: 1 wants a reply, 2 is blocked, 4 takes UDP, 8 hears leaving speakers,
- *     16 shuts down, 32 adopts, 64 gives back | family 1 (4 or 6) | address 4 or 16 | MAC address 6
- * | length of the node's name 1 | name | epoch of its shadows 4, which earlier releases omit
+ *     16 shuts down, 32 adopts, 64 gives back | family 1 (4 or 6) | address 4 or 16 |
+ *     MAC address 6 | length of the node's name 1 | name |
+ *     epoch of its shadows 4, which earlier releases omit
  *
  * Unknown flags and further bytes are ignored.
  */

@@ -4,7 +4,7 @@
 #include "base/macro.h"
 
 #define RELEASED_NS (60 * NS_PER_SEC) /* a live entry node has sent all its shadows by then */
-#define CLAIM_NS (15 * NS_PER_SEC)    /* it has usually claimed its connections after 5 s */
+#define CLAIM_NS (15 * NS_PER_SEC)    /* an entry node that returns claims within about 5 s */
 #define TOKEN_NS NS_PER_SEC /* a claim is as old as its token, and no node reboots in this time */
 
 enum {

@@ -23,7 +23,7 @@ static void reject(struct subject *s, struct l2_adv *adv, const char *fault)
 
 /* --- one advertisement --- */
 
-/* The unspecified address, loopback, IPv4-mapped addresses, multicast and broadcast are not. */
+/* A router cannot have an unspecified, loopback, IPv4-mapped, multicast or broadcast address. */
 static bool is_router_address(struct ip ip)
 {
     static const char *const excluded[] = {"0.0.0.0/8", "127.0.0.0/8", "224.0.0.0/3", "::/64",

@@ -131,8 +131,9 @@ static bool has_ended(void *arg, const struct nlmsghdr *entry)
            (uint64_t)f.expires_s + CONNTRACK_SILENT_S <= (f.is_reset ? s->close_s : s->time_wait_s);
 }
 
-/* An entry from before the proxy's rules lets later packets bypass NAT and forwarding. That of an
- * old SYN makes the packets of a connection on another node invalid, which stops their search. */
+/* Two kinds of entries without a reply do harm. One from before kube-proxy's rules lets later
+ * packets bypass NAT and forwarding. One for an old SYN makes conntrack reject a newer connection
+ * with the same ports, so this node drops its packets instead of passing the search on. */
 static bool is_stuck(void *arg, const struct nlmsghdr *entry)
 {
     const struct closed_sweep *s = arg;
