@@ -133,10 +133,13 @@ void repository_keep_deployer(struct repository *r, json_t *doc, const char *fil
 /* Before repository_build, while each document is in its own folder. */
 void repository_note_overrides(struct repository *r);
 
-/* --- repository_values.c --- */
+/* --- repository_secrets.c --- */
 
 /* Returns a new reference. A Secret then has the text of its `data` in `stringData`, too. */
 json_t *repository_decoded(json_t *doc);
+
+/* --- repository_values.c --- */
+
 /* Sets `unreadable` for invalid Helm values in a string. Before repository_digest_templates. */
 void repository_check_inline_values(struct repository *r);
 

@@ -8,7 +8,6 @@
 #include "manifest/repository_int.h"
 #include "manifest/template_text.h"
 #include "manifest/unrelated.h"
-#include "model/base64.h"
 #include "model/yaml_json.h"
 
 #include <string.h>
@@ -102,31 +101,6 @@ static void check_old_config(struct search *s, const json_t *doc)
         check_values(s, "data.config", json_string_value(config), 0);
     else
         report(s, text, "data.config: it must be a string, so write `config: |`");
-}
-
-json_t *repository_decoded(json_t *doc)
-{
-    CLEANUP(arena_freep) struct arena *a = NULL;
-    json_t *copy, *plain, *value;
-    const char *key;
-
-    if (!manifest_is_core(doc, OBJ_SECRET) || json_object_get(doc, "data") == NULL)
-        return json_incref(doc);
-    a = arena_new();
-    copy = json_copy(doc);
-    plain = json_object();
-    json_object_foreach(json_object_get(doc, "data"), key, value)
-    {
-        uint8_t *bytes;
-        size_t len;
-
-        /* This fails for binary data, which is left out. */
-        if (json_is_string(value) && base64_decode(&bytes, &len, a, json_string_value(value)))
-            (void)json_object_set_new(plain, key, json_string((const char *)bytes));
-    }
-    (void)json_object_update(plain, json_object_get(doc, "stringData"));
-    (void)json_object_set_new(copy, "stringData", plain);
-    return copy;
 }
 
 void repository_check_inline_values(struct repository *r)
