@@ -242,6 +242,14 @@ static void put_classify(struct nft_batch *b, const struct relay_table *t)
     relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
     nft_go(b, NFT_GOTO, "stray");
 
+    /* A peer has routed this packet after its own search, so it has lost its proxy's rules. Our
+     * proxy would reset a connection that is about to be adopted. */
+    relay_if_ttl(b, NFT_CMP_LT, RELAY_TTL_DONE);
+    nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_BIT(IP_CT_NEW));
+    relay_load_mac(b, RELAY_SENDER);
+    nft_if_in(b, "peers");
+    drop_counted(b);
+
     relay_if_ttl(b, NFT_CMP_LTE, RELAY_TTL_DONE);
     nft_verdict(b, NF_ACCEPT);
 
