@@ -113,6 +113,22 @@ def test_a_node_that_loses_its_entries_long_before_its_power(site, end):
     assert broken(connections) == 0
 
 
+def test_a_node_without_its_proxy_causes_no_reset_on_another_one(site):
+    """After k3s-killall.sh, oak routes the clients' packets. Its neighbor cache can still have an earlier owner of the IP."""
+    connections = protected(site)
+    for vip, via in zip(VIPS, site.at["elm"], strict=True):
+        site.net.run("oak", "ip", "route", "add", vip, "via", via)
+    site.net.run("oak", "nft", "flush table ip kube-proxy; flush table ip6 kube-proxy")
+    flush_conntrack(site, "oak")
+    drop(site, "client", "icmp type redirect drop; icmpv6 type nd-redirect")
+    routed = Counter(site.net, ["elm"], "tcp dport 80 ip ttl 11")
+
+    def die_later():
+        until(lambda: routed() >= len(connections), PATIENCE, "oak routes the packets and their retransmissions")
+        die(site)
+    assert broken(connections, meanwhile=die_later) == 0
+
+
 def test_flows_that_were_learned_at_the_dead_node_are_searched_again(site):
     connections = protected(site)
     site.steer("elm")
@@ -239,6 +255,22 @@ def test_a_stale_shadow_does_not_lead_another_clients_data_astray(idle, how):
     second[1].sendall(b"secret")
     time.sleep(1)
     assert leaked() == 0
+
+
+def test_an_entry_without_a_reply_does_not_hide_a_connection(idle):
+    """While the node of a connection is silent, conntrack on another node picks its packets up. They may not get a reset."""
+    site = idle
+    connections = site.open_through("oak")
+    drop(site, "fir", "tcp dport 8080", "prerouting")
+    site.steer("elm")
+    for client, _ in connections:
+        client.sendall(b"?")
+    until(lambda: site.net.run("elm", "cat", "/proc/net/nf_conntrack").count("[UNREPLIED] src=") >= len(connections), PATIENCE)
+    site.start()
+    site.until_active()
+    pass_again(site, "fir")
+    for client, server in connections:
+        assert client not in readable([client, server], PATIENCE) and server.recv(1) == b"?"
 
 
 def test_short_connections_leave_nothing_to_look_up(site):

@@ -141,23 +141,47 @@ static void put_arriving(struct nft_batch *b, const struct relay_table *t)
     }
 }
 
+/* An entry without a reply proves nothing. Conntrack creates one for any stray ACK, also while the
+ * proxy still sends it to a Pod that is gone, or whose node is silent. */
+static void if_ours(struct nft_batch *b)
+{
+    nft_if_ct_any(b, NFT_CT_STATUS, IPS_SEEN_REPLY);
+}
+
+static void if_tracked_from_client(struct nft_batch *b)
+{
+    nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
+    relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
+}
+
+/* The first rules of put_inspect, for the packets that this node handles by itself. */
+static void put_tracked(struct nft_batch *b, const struct relay_table *t)
+{
+    if (has_udp(t)) {
+        if_tracked_from_client(b);
+        nft_if_protocol(b, IPPROTO_UDP);
+        nft_go(b, NFT_GOTO, "udp_known");
+    }
+
+    if_tracked_from_client(b);
+    nft_load_meta(b, NFT_KEY, NFT_META_L4PROTO);
+    nft_if(b, NFT_CMP_NEQ, &(uint8_t){IPPROTO_TCP}, 1);
+    nft_verdict(b, NF_ACCEPT);
+
+    if_ours(b);
+    relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
+    nft_verdict(b, NF_ACCEPT);
+
+    if_tracked_from_client(b);
+    relay_if_flags(b, TCP_SYN, TCP_SYN);
+    nft_verdict(b, NF_ACCEPT);
+}
+
 static void put_inspect(struct nft_batch *b, const struct relay_table *t)
 {
     const bool is_v4 = t->family == IP_V4;
 
-    nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
-    relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
-    if (has_udp(t)) {
-        nft_load_meta(b, NFT_KEY, NFT_META_L4PROTO);
-        nft_if(b, NFT_CMP_NEQ, &(uint8_t){IPPROTO_UDP}, 1);
-    }
-    nft_verdict(b, NF_ACCEPT);
-
-    if (has_udp(t)) {
-        nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
-        relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
-        nft_go(b, NFT_GOTO, "udp_known");
-    }
+    put_tracked(b, t);
 
     /* A packet stays on its link, so it meets the same firewall zone, MTU and reverse path. */
     nft_load_meta(b, NFT_KEY, NFT_META_IIFNAME);
@@ -228,13 +252,6 @@ static void put_unserved(struct nft_batch *b, const struct relay_table *t)
     relay_load_mac(b, RELAY_SENDER);
     nft_if_in(b, "peers");
     nft_go(b, NFT_GOTO, "bounce");
-}
-
-/* An entry without a reply proves nothing. Conntrack creates one for any stray ACK, also while the
- * proxy still sends it to a Pod that is gone. */
-static void if_ours(struct nft_batch *b)
-{
-    nft_if_ct_any(b, NFT_CT_STATUS, IPS_SEEN_REPLY);
 }
 
 static void put_classify(struct nft_batch *b, const struct relay_table *t)
