@@ -16,6 +16,7 @@
 #define HOLD_LEFT_NS (4 * NS_PER_SEC)    /* the hand-off of a shutdown */
 #define HOLD_QUEUES_NS (750 * NS_PER_MS) /* afterwards, for searches that wait on full links */
 #define HOLD_ADOPTION_NS (3 * NS_PER_SEC / 2) /* the Pods' nodes then say if they need longer */
+#define HOLD_EXIT_NS (2 * RELAY_ROUND_NS)     /* each round renews it */
 #define SETTLED_NS (2 * NS_PER_SEC)
 #define RESET_NS (30 * NS_PER_SEC) /* each client with data has retransmitted by then */
 
@@ -159,6 +160,15 @@ void relay_fsm_on_death(struct relay_fsm *f, struct relay_peer *p, struct mono n
         return;
     p->has_adopted_flows = true;
     relay_fsm_on_adoption(f, now);
+}
+
+/* Its connections are adopted only when gossip has lost the speaker. Routers leave it at once, and
+ * whatever has killed the speaker may delete its entries next. */
+void relay_fsm_on_refusal(struct relay_fsm *f, const struct relay_peer *p, struct mono at)
+{
+    if (!is_gone(p) && !p->has_left && p->gives_back && p->shadow_epoch != 0 &&
+        !mono_before(at, p->member_since))
+        hold(f, mono_add(at, HOLD_EXIT_NS));
 }
 
 /* A node that dies after its speaker has shut down will return without its connections. */

@@ -87,6 +87,8 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
 void relay_fsm_on_member(struct relay_peer *p, struct mono now, enum relay_member member);
 /* Call it before relay_fsm_on_member reports the death or the crash of the peer. */
 void relay_fsm_on_death(struct relay_fsm *f, struct relay_peer *p, struct mono now);
+/* The peer's kernel has refused a connection to its speaker at that time. */
+void relay_fsm_on_refusal(struct relay_fsm *f, const struct relay_peer *p, struct mono at);
 void relay_fsm_on_adoption(struct relay_fsm *f, struct mono now); /* by this node or a peer */
 /* Our own interface has changed: all peers must be tested and greeted again. */
 void relay_fsm_on_link(struct relay_fsm *f);

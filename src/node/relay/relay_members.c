@@ -195,10 +195,9 @@ bool relay_member_has_left(const struct membership *m, const char *node)
 }
 
 /* A shutdown can take longer than gossip remembers the node. */
-static enum relay_member state_of(const struct membership *m, const struct relay_peer *p)
+static enum relay_member state_of(const struct membership *m, const struct known_node *n,
+                                  const struct relay_peer *p)
 {
-    const struct known_node *n = map_find_str(&membership_peers(m)->peers, p->node);
-
     if (n == NULL || !n->is_watched)
         return membership_is_alive(m, p->node) ? RELAY_MEMBER_ALIVE : RELAY_MEMBER_DEAD;
     if (n->health.state != PEER_SPEAKER_DOWN)
@@ -228,11 +227,14 @@ static bool is_cut_off(const struct membership *m, const struct relay_peer *p)
 static void update_peers(const struct relay_options *o, struct relay_fsm *f, struct mono now)
 {
     for (struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
+        const struct known_node *n = map_find_str(&membership_peers(o->membership)->peers, p->node);
         enum relay_member member;
 
         if (p->node[0] == '\0')
             continue;
-        member = state_of(o->membership, p);
+        if (n != NULL && mono_is_set(n->refused))
+            relay_fsm_on_refusal(f, p, n->refused);
+        member = state_of(o->membership, n, p);
         if (member == RELAY_MEMBER_DEAD || member == RELAY_MEMBER_CRASHED)
             relay_fsm_on_death(f, p, now);
         relay_fsm_on_member(p, now, member);

@@ -510,6 +510,49 @@ static void a_crashed_peer_is_asked_last_and_its_flows_are_searched_again(void *
     assert_asked(r, "bca");
 }
 
+static void resets_are_held_back_between_the_exit_of_a_speaker_and_the_adoption(void **state)
+{
+    static const struct {
+        enum relay_member member;
+        bool gives_back;
+        uint32_t epoch;
+        int age_s;
+        uint32_t hold_ms;
+    } cases[] = {
+        {RELAY_MEMBER_ALIVE, true, 1, 0, 2000},      {RELAY_MEMBER_NO_SPEAKER, true, 1, 1, 1000},
+        {RELAY_MEMBER_NO_SPEAKER, false, 1, 0, 100}, {RELAY_MEMBER_NO_SPEAKER, true, 0, 0, 100},
+        {RELAY_MEMBER_CRASHED, true, 1, 0, 100},     {RELAY_MEMBER_LEFT, true, 1, 0, 100},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        CLEANUP(xfreep) struct rig *r = with_three_peers();
+        struct relay_peer *a = relay_fsm_find(&r->fsm, "a");
+
+        a->gives_back = cases[i].gives_back;
+        a->shadow_epoch = cases[i].epoch;
+        set_member(r, "a", cases[i].member);
+        seconds(r, 5, NULL);
+        relay_fsm_on_refusal(&r->fsm, a, mono_add(r->fsm.read, -cases[i].age_s * NS_PER_SEC));
+        assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), cases[i].hold_ms);
+    }
+}
+
+static void a_refusal_from_before_the_return_of_a_speaker_holds_nothing(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
+    struct relay_peer *a = relay_fsm_find(&r->fsm, "a");
+
+    (void)state;
+    a->gives_back = true;
+    a->shadow_epoch = 1;
+    set_member(r, "a", RELAY_MEMBER_LEFT);
+    seconds(r, 5, NULL);
+    set_member(r, "a", RELAY_MEMBER_ALIVE);
+    relay_fsm_on_refusal(&r->fsm, a, mono_add(r->fsm.read, -NS_PER_MS));
+    assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 100);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -535,6 +578,8 @@ int main(void)
         cmocka_unit_test(a_restart_keeps_the_peers_that_may_have_been_verified),
         cmocka_unit_test(no_name_or_address_appears_twice),
         cmocka_unit_test(resets_are_held_back_while_peers_may_be_missing),
+        cmocka_unit_test(resets_are_held_back_between_the_exit_of_a_speaker_and_the_adoption),
+        cmocka_unit_test(a_refusal_from_before_the_return_of_a_speaker_holds_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
