@@ -350,6 +350,7 @@ void relay_on_interfaces(struct relay *r)
 {
     if (r == NULL || !r->is_started)
         return;
+    shadows_on_interfaces(r->shadows);
     r->needs_survey = true;
     stir(r);
     if (refresh_links(r))
@@ -448,7 +449,7 @@ bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len)
     const int result = relay_hello_read(&hello, &rd);
 
     if (r != NULL && result == 0 && relay_members_on_hello(&r->members, mono_now(), &hello)) {
-        if (hello.shuts_down)
+        if (hello.shuts_down || hello.has_lost_entries)
             shadows_on_members(r->shadows);
         hurry(r);
     }

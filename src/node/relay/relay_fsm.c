@@ -109,7 +109,7 @@ static bool on_shutdown(struct relay_peer *p, struct mono now)
 bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay_hello *h)
 {
     struct relay_peer *p = relay_fsm_find(f, h->node);
-    bool is_new, has_changed;
+    bool is_new, has_changed, needs_hold;
 
     if (h->shuts_down)
         return on_shutdown(p, now);
@@ -126,10 +126,12 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
     p->hears_leaving = h->hears_leaving;
     p->gives_back = h->gives_back;
     p->shuts_down = p->has_stale_flows = false;
-    has_changed = p->takes_udp != h->takes_udp || p->shadow_epoch != h->shadow_epoch || h->adopts;
+    needs_hold = h->adopts || (h->has_lost_entries && !p->has_lost_entries);
+    p->has_lost_entries = h->has_lost_entries;
+    has_changed = p->takes_udp != h->takes_udp || p->shadow_epoch != h->shadow_epoch || needs_hold;
     p->takes_udp = h->takes_udp;
     p->shadow_epoch = h->shadow_epoch;
-    if (h->adopts)
+    if (needs_hold)
         relay_fsm_on_adoption(f, now);
     p->heard = now;
     p->needs_test = p->needs_test || (!p->is_verified && mono_sub(now, p->tested) >= TICK_NS);
@@ -335,8 +337,8 @@ bool relay_peer_takes_new(const struct relay_fsm *f, const struct relay_peer *p)
 bool relay_peer_is_settled(const struct relay_peer *p, struct mono now)
 {
     return p->member == RELAY_MEMBER_ALIVE && p->is_verified && p->silent_ns < SUSPECT_NS &&
-           !p->is_cut_off && !p->shuts_down && !mono_before(p->passed, p->member_since) &&
-           mono_sub(now, p->member_since) >= SETTLED_NS;
+           !p->is_cut_off && !p->shuts_down && !p->has_lost_entries &&
+           !mono_before(p->passed, p->member_since) && mono_sub(now, p->member_since) >= SETTLED_NS;
 }
 
 bool relay_peer_only_seems_dead(const struct relay_peer *p)

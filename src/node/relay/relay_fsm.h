@@ -37,6 +37,7 @@ struct relay_peer {
     bool is_verified;
     bool is_blocked, takes_udp, hears_leaving, shuts_down, gives_back; /* relay_hello */
     uint32_t shadow_epoch;                                             /* relay_hello */
+    bool has_lost_entries;                                             /* relay_hello */
     bool is_cut_off;        /* its speaker reports that it has lost this link */
     bool has_left;          /* RELAY_MEMBER_LEFT, and not alive since */
     bool has_stale_flows;   /* RELAY_FORGET is due */

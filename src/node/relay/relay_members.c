@@ -36,6 +36,7 @@ static void send_hello(const struct relay_members *m, const struct relay_link *l
                                     l->round.table.forwards_udp && !l->round.memory.has_ipvs,
                                 .hears_leaving = true,
                                 .shuts_down = m->is_leaving,
+                                .has_lost_entries = m->has_lost_entries,
                                 .adopts = m->adopts,
                                 .gives_back = true,
                                 .shadow_epoch = m->shadow_epoch,
@@ -75,6 +76,24 @@ void relay_members_tell_shutdown(const struct relay_members *m)
                 send_hello(m, l, p->node, false);
         }
     }
+}
+
+void relay_members_tell_loss(struct relay_members *m, struct mono now)
+{
+    m->has_lost_entries = true;
+    for (size_t i = 0; i < m->links->count; i++)
+        relay_fsm_on_adoption(&m->links->items[i]->fsm, now);
+    relay_members_tell_shadows(m, now, m->adopts);
+}
+
+/* The peers extend the hold while they adopt. */
+static bool holds_packets(const struct relay_links *links, struct mono now)
+{
+    for (size_t i = 0; i < links->count; i++) {
+        if (mono_before(now, links->items[i]->fsm.hold_until))
+            return true;
+    }
+    return false;
 }
 
 void relay_members_tell_shadows(struct relay_members *m, struct mono now, bool adopts)
@@ -145,8 +164,8 @@ struct census {
 
 static void greet(struct census *c, const char *node, struct relay_peer *p)
 {
-    const bool is_missing =
-        p == NULL || !p->is_verified || p->is_blocked || relay_peer_is_unheard(p, c->now);
+    const bool is_missing = p == NULL || !p->is_verified || p->is_blocked || p->has_lost_entries ||
+                            relay_peer_is_unheard(p, c->now);
 
     c->members->has_missing = c->members->has_missing || is_missing;
     if (is_missing && c->greets) {
@@ -291,10 +310,11 @@ char *relay_members_check(struct relay_members *m, struct mono now)
         .members = m,
         .now = now,
         .greets = !mono_before(now, m->hello_at) && !mono_before(now, m->hellos_paid),
-        .tells_all = m->is_blocked != is_blocked,
+        .tells_all = m->is_blocked != is_blocked || m->has_lost_entries,
     };
 
     m->is_blocked = is_blocked;
+    m->has_lost_entries &= holds_packets(m->links, now);
     m->has_missing = false;
     relay_members_update(m, now);
     for (size_t i = 0; i < m->links->count && c.obstacle == NULL; i++) {

@@ -26,6 +26,7 @@ struct relay_members {
     bool has_heard[2];       /* a hello for IPv4, and one for IPv6 */
     uint32_t shadow_epoch;   /* for the hellos, like the next one */
     bool adopts;
+    bool has_lost_entries; /* relay_members_tell_loss */
     bool is_leaving; /* the others no longer talk to this speaker, so its view of them is frozen */
 };
 
@@ -36,6 +37,9 @@ bool relay_members_on_hello(struct relay_members *m, struct mono now, const stru
 
 /* Tells all peers that this node is about to be switched off. */
 void relay_members_tell_shutdown(const struct relay_members *m);
+/* This node has lost conntrack entries. Its hellos say so until the peers have adopted
+ * its connections. It then claims those that it still has. */
+void relay_members_tell_loss(struct relay_members *m, struct mono now);
 /* Tells all peers the epoch, and whether this node is adopting connections. */
 void relay_members_tell_shadows(struct relay_members *m, struct mono now, bool adopts);
 /* Passes the state of each member to the links. relay_members_check also does that. */

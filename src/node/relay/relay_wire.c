@@ -15,6 +15,7 @@ enum {
     SHUTS_DOWN = 16,
     ADOPTS = 32,
     GIVES_BACK = 64,
+    HAS_LOST_ENTRIES = 128,
 };
 
 void relay_hello_write(struct wr *w, const struct relay_hello *h)
@@ -23,7 +24,7 @@ void relay_hello_write(struct wr *w, const struct relay_hello *h)
     wr_u8(w, (h->wants_reply ? WANTS_REPLY : 0) | (h->is_blocked ? IS_BLOCKED : 0) |
                  (h->takes_udp ? TAKES_UDP : 0) | (h->hears_leaving ? HEARS_LEAVING : 0) |
                  (h->shuts_down ? SHUTS_DOWN : 0) | (h->adopts ? ADOPTS : 0) |
-                 (h->gives_back ? GIVES_BACK : 0));
+                 (h->gives_back ? GIVES_BACK : 0) | (h->has_lost_entries ? HAS_LOST_ENTRIES : 0));
     wr_u8(w, (uint8_t)h->host.ip.family);
     wr_ip(w, h->host.ip);
     wr_bytes(w, h->host.mac, MAC_LEN);
@@ -48,6 +49,7 @@ int relay_hello_read(struct relay_hello *ret, struct rd *r)
     h.shuts_down = (flags & SHUTS_DOWN) != 0;
     h.adopts = (flags & ADOPTS) != 0;
     h.gives_back = (flags & GIVES_BACK) != 0;
+    h.has_lost_entries = (flags & HAS_LOST_ENTRIES) != 0;
     family = rd_u8(r);
     if (family != IP_V4 && family != IP_V6)
         return -EBADMSG;

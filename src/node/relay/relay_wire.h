@@ -5,8 +5,8 @@
  * A hello is a gossip user message. It tells a speaker where the sender is on one link:
  *
  *     "SLBF" | flags 1: 1 wants a reply, 2 is blocked, 4 takes UDP, 8 hears leaving speakers,
- *     16 shuts down, 32 adopts, 64 gives back | family 1 (4 or 6) | address 4 or 16 |
- *     MAC address 6 | length of the node's name 1 | name |
+ *     16 shuts down, 32 adopts, 64 gives back, 128 has lost entries | family 1 (4 or 6) |
+ *     address 4 or 16 | MAC address 6 | length of the node's name 1 | name |
  *     epoch of its shadows 4, which earlier releases omit
  *
  * Unknown flags and further bytes are ignored.
@@ -25,6 +25,7 @@ struct relay_hello {
     bool shuts_down;       /* its node does, and the hand-off has ended */
     bool adopts;           /* it is adopting the connections of a dead node */
     bool gives_back;       /* it knows that a crash causes an adoption, and can undo one */
+    bool has_lost_entries; /* its connections must be adopted, although it runs */
     uint32_t shadow_epoch; /* shadows_epoch; 0: it neither sends nor keeps shadows */
     struct relay_host host;
     char node[RELAY_NAME_SIZE];

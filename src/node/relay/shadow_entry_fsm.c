@@ -74,6 +74,15 @@ void shadow_entry_on_peer(struct shadow_entry *e, uint64_t peer)
     }
 }
 
+bool shadow_entry_uses_source(const struct shadow_entry *e, struct ip ip)
+{
+    MAP_EACH (&e->table.records, i) {
+        if (ip_eq(shadow_flow(i->value).source.ip, ip))
+            return true;
+    }
+    return false;
+}
+
 /* The record is looked up at once. The new result tells the kernel what to do with the entry. */
 static void go_on(struct shadow_entry *e, struct shadow *s, struct handoff_flow f, uint32_t attempt,
                   enum handoff_result result)
@@ -131,7 +140,9 @@ void shadow_entry_on_reply(struct shadow_entry *e, struct mono now, uint64_t pee
     }
     if (f->attempt != own.attempt)
         return;
-    if (own.result == HANDOFF_KNOWN)
+    /* An entry that a give-back has recreated outlives its tunnel, so it is not claimed then. */
+    if (own.result == HANDOFF_KNOWN ||
+        (f->result == HANDOFF_KNOWN && !e->hooks.has_source(e->hooks.arg, own.source.ip)))
         on_claim_reply(e, now, s, own, f->result);
     else if (f->result == HANDOFF_KNOWN)
         go_on(e, s, own, e->attempt += 2, HANDOFF_KNOWN);

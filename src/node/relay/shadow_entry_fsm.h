@@ -15,6 +15,7 @@ struct shadow_entry_hooks {
     /* Sets `f->via`. With HANDOFF_OK and HANDOFF_NO_PEER, it also sets *ret_peer. */
     enum handoff_result (*place)(void *arg, struct handoff_flow *f, uint64_t *ret_peer);
     bool (*is_keeper)(void *arg, uint64_t peer); /* it can keep shadows now */
+    bool (*has_source)(void *arg, struct ip ip); /* this node still has that address */
     void (*send)(void *arg, uint64_t peer, const struct handoff_flow *f);
     void *arg;
 };
@@ -36,6 +37,9 @@ bool shadow_entry_on_opened(struct shadow_entry *e, const struct handoff_flow *f
 void shadow_entry_on_peer(struct shadow_entry *e, uint64_t peer);
 void shadow_entry_on_reply(struct shadow_entry *e, struct mono now, uint64_t peer,
                            const struct handoff_flow *f);
+
+/* Whether a connection is masqueraded to that address. */
+bool shadow_entry_uses_source(const struct shadow_entry *e, struct ip ip);
 
 /* Repeats the messages that are due. Returns when to call it again, or "never". */
 struct mono shadow_entry_tick(struct shadow_entry *e, struct mono now);

@@ -103,8 +103,9 @@ static void read_link(struct shadow_peers *p, const struct relay_fsm *f, bool is
     for (const struct relay_peer *peer = f->peers; peer < f->peers + f->count; peer++) {
         if (!relay_peer_is_settled(peer, now))
             note_absent(p, peer->node,
-                        peer->shuts_down || (peer->member == RELAY_MEMBER_CRASHED &&
-                                             may_adopt_after_crash(f, is_isolated)));
+                        peer->shuts_down || peer->has_lost_entries ||
+                            (peer->member == RELAY_MEMBER_CRASHED &&
+                             may_adopt_after_crash(f, is_isolated)));
     }
 }
 

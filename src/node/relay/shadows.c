@@ -11,6 +11,7 @@
 #include "relay/shadow_entry_fsm.h"
 #include "relay/shadow_peers.h"
 #include "relay/shadow_pod_fsm.h"
+#include "relay/shadow_sources.h"
 #include "relay/shadow_tag.h"
 
 #include <errno.h>
@@ -57,6 +58,7 @@ struct shadows {
 
     struct shadow_entry entry;
     struct shadow_work entry_work;
+    struct shadow_sources sources;
     struct inbox opened, listed;
     struct mono list_at, list_allowed, list_began; /* the last one is unset between listings */
     size_t refused;                                /* connections, since the last listing */
@@ -116,6 +118,13 @@ static bool is_keeper(void *arg, uint64_t peer)
     return shadow_peers_is_keeper(&s->peers, peer);
 }
 
+static bool has_source(void *arg, struct ip ip)
+{
+    const struct shadows *s = arg;
+
+    return shadow_sources_has(&s->sources, ip);
+}
+
 static enum shadow_health health(void *arg, uint64_t peer)
 {
     const struct shadows *s = arg;
@@ -127,6 +136,7 @@ static void send_shadow(void *arg, uint64_t peer, const struct handoff_flow *f)
 {
     struct shadows *s = arg;
 
+    shadow_sources_add(&s->sources, s->checks.options->interfaces, f->source.ip);
     handoff_post_send(&s->post, peer, HANDOFF_SHADOW, f);
 }
 
@@ -360,6 +370,20 @@ void shadows_on_members(struct shadows *s)
     timer_soon(&s->work);
 }
 
+void shadows_on_interfaces(struct shadows *s)
+{
+    bool has_loss = false;
+    struct ip ip;
+
+    while (is_on(s) && shadow_sources_take_lost(&s->sources, s->checks.options->interfaces, &ip))
+        has_loss |= shadow_entry_uses_source(&s->entry, ip);
+    if (!has_loss)
+        return;
+    relay_members_tell_loss(s->members, mono_now());
+    hold(s);
+    s->hurry(s->arg); /* each round repeats the hellos */
+}
+
 /* --- events --- */
 
 static void on_work(void *arg)
@@ -497,7 +521,8 @@ struct shadows *shadows_new(const struct handoff_checks *checks, struct relay_me
     s->list_at = mono_now();
     evutil_secure_rng_get_bytes(random, sizeof(random));
     members->shadow_epoch = random[0] | 1;
-    shadow_entry_init(&s->entry, (struct shadow_entry_hooks){place, is_keeper, send_shadow, s},
+    shadow_entry_init(&s->entry,
+                      (struct shadow_entry_hooks){place, is_keeper, has_source, send_shadow, s},
                       random[1]);
     shadow_pod_init(&s->pod, (struct shadow_pod_hooks){admit, health, send_reply, s}, random[2]);
     timer_init(&s->work, checks->options->base, LOOP_PRIORITY_USUAL, on_work, s);
@@ -515,6 +540,7 @@ struct shadows *shadows_free(struct shadows *s)
     shadow_work_done(&s->entry_work);
     shadow_work_done(&s->pod_work);
     shadow_peers_done(&s->peers);
+    free(s->sources.items);
     wr_done(&s->opened.bytes);
     wr_done(&s->listed.bytes);
     handoff_post_done(&s->post);

@@ -51,6 +51,7 @@ void shadows_on_link(struct shadows *s, const struct relay_link *l); /* its roun
 void shadows_on_round(struct shadows *s);                            /* that of all links */
 /* It can block for a moment, so that the tables hold packets before this node attracts them. */
 void shadows_on_members(struct shadows *s);
+void shadows_on_interfaces(struct shadows *s); /* it can block, too */
 void shadows_heard(struct shadows *s, const struct handoff_note *note, const char *from);
 
 struct shadows_report shadows_report(const struct shadows *s);

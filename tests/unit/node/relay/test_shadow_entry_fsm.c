@@ -38,6 +38,13 @@ static enum handoff_result place(void *arg, struct handoff_flow *f, uint64_t *re
     return lab.placement;
 }
 
+static bool has_source(void *arg, struct ip ip)
+{
+    (void)arg;
+    (void)ip;
+    return true;
+}
+
 static bool is_keeper(void *arg, uint64_t peer)
 {
     (void)arg;
@@ -56,7 +63,8 @@ static int begin(void **state)
 {
     (void)state;
     lab = (struct lab){.now = {1000 * NS_PER_SEC}, .pods_node = POD, .source_port = 1};
-    shadow_entry_init(&lab.entry, (struct shadow_entry_hooks){place, is_keeper, send_shadow, NULL},
+    shadow_entry_init(&lab.entry,
+                      (struct shadow_entry_hooks){place, is_keeper, has_source, send_shadow, NULL},
                       101);
     shadow_entry_next(&lab.entry, lab.now, &lab.work); /* the first pass */
     return 0;

@@ -101,6 +101,13 @@ static enum handoff_result place(void *arg, struct handoff_flow *f, uint64_t *re
     return HANDOFF_OK;
 }
 
+static bool has_source(void *arg, struct ip ip)
+{
+    (void)arg;
+    (void)ip;
+    return true;
+}
+
 static bool is_keeper(void *arg, uint64_t peer)
 {
     (void)arg;
@@ -205,7 +212,8 @@ static void run_kernel(unsigned node, struct shadow_work *w)
 
 static void start_entry(void)
 {
-    shadow_entry_init(&lab.entry, (struct shadow_entry_hooks){place, is_keeper, send_to, NULL},
+    shadow_entry_init(&lab.entry,
+                      (struct shadow_entry_hooks){place, is_keeper, has_source, send_to, NULL},
                       below(UINT32_MAX));
 }
 
