@@ -165,11 +165,13 @@ void relay_fsm_on_death(struct relay_fsm *f, struct relay_peer *p, struct mono n
 }
 
 /* Its connections are adopted only when gossip has lost the speaker. Routers leave it at once, and
- * whatever has killed the speaker may delete its entries next. */
+ * whatever has killed the speaker may delete its entries next. The hold grows in steps, because
+ * each one is a transaction. */
 void relay_fsm_on_refusal(struct relay_fsm *f, const struct relay_peer *p, struct mono at)
 {
     if (!is_gone(p) && !p->has_left && p->gives_back && p->shadow_epoch != 0 &&
-        !mono_before(at, p->member_since))
+        !mono_before(at, p->member_since) &&
+        mono_before(f->hold_until, mono_add(at, HOLD_ADOPTION_NS)))
         hold(f, mono_add(at, HOLD_EXIT_NS));
 }
 
