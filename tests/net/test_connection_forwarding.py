@@ -304,6 +304,18 @@ def test_icmp_errors_reach_the_pod(rules):
     until(lambda: errors() == 2, PATIENCE, "both errors")
 
 
+def test_an_entry_without_a_reply_does_not_hide_an_icmp_error(rules):
+    port = rules.open_through("oak", 1)[0][0].getsockname()[1]
+    rules.net.run("elm", "nft", "table netdev gone { chain c { type filter hook ingress device veth0 priority 0; drop; }; }")
+    rules.send("elm", TCP, [segment(port)], ttl=5)
+    until(lambda: f"sport={port} dport=80 [UNREPLIED]" in rules.net.run("elm", "cat", "/proc/net/nf_conntrack"), PATIENCE, "the entry")
+    errors = Counter(rules.net, ["pod-oak"], "icmp type destination-unreachable")
+    quoted = ip_packet(VIPS[0], lan.CLIENT4, TCP, segment(80, to_port=port))
+    rules.send("elm", socket.IPPROTO_ICMP, [with_checksum(struct.pack("!BBHI", 3, 4, 0, 1300) + quoted, 2)])
+    until(lambda: errors() == 1, PATIENCE, "the error")
+    rules.net.run("elm", "nft", "delete table netdev gone")
+
+
 def test_a_saved_ruleset_loads_and_expires(site):
     connections, later = site.open_through("oak"), site.open_through("oak")
     site.steer("elm")

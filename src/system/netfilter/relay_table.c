@@ -132,7 +132,9 @@ static void put_arriving(struct nft_batch *b, const struct relay_table *t)
     nft_if_equal(b, &(uint32_t){0}, sizeof(uint32_t));
     nft_go(b, NFT_GOTO, "inspect");
 
-    nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT | NF_CT_STATE_BIT(IP_CT_NEW));
+    nft_if_ct_any(b, NFT_CT_STATE,
+                  NF_CT_STATE_INVALID_BIT | NF_CT_STATE_BIT(IP_CT_RELATED) |
+                      NF_CT_STATE_BIT(IP_CT_NEW));
     nft_go(b, NFT_GOTO, "inspect");
 
     if (has_udp(t)) {
@@ -163,7 +165,9 @@ static void put_tracked(struct nft_batch *b, const struct relay_table *t)
         nft_go(b, NFT_GOTO, "udp_known");
     }
 
+    /* An ICMP error is related, and must follow its connection. */
     if_tracked_from_client(b);
+    nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_BIT(IP_CT_ESTABLISHED) | NF_CT_STATE_BIT(IP_CT_NEW));
     nft_load_meta(b, NFT_KEY, NFT_META_L4PROTO);
     nft_if(b, NFT_CMP_NEQ, &(uint8_t){IPPROTO_TCP}, 1);
     nft_verdict(b, NF_ACCEPT);
