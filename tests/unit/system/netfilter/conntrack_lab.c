@@ -396,8 +396,11 @@ void lab_flush(void)
 size_t lab_request(struct handoff_request q, struct handoff_flow *ret, size_t max)
 {
     struct wr reply = wr_growing();
+    struct handoff_flow none = {0};
     size_t count = 0;
 
+    if (q.flows == NULL) /* a decoded request always has an array */
+        q.flows = &none;
     memcpy(q.links[q.link_count++], LAB_LINK, sizeof(LAB_LINK));
     lab.error = (q.step >= SHADOW_HOLD ? shadow_kernel_do : handoff_kernel_do)(lab.nl, LAB_OWNER,
                                                                                &q, &reply);
