@@ -2,6 +2,7 @@
 /* The control socket: client requests, and replies that are sent in portions. */
 #include "status/control.h"
 
+#include "../../system/net/fake_clock.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -14,6 +15,7 @@
 #include <event2/event_struct.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -31,6 +33,7 @@
 #include <cmocka.h>
 
 #define PATIENCE_NS (10 * NS_PER_SEC)
+#define REQUEST_TIMEOUT_NS (200 * NS_PER_MS)
 
 enum { MANY = 200, EMPTY = 30, QUEUE = 30 };
 
@@ -157,6 +160,23 @@ static void turn(const struct server *s)
     assert_true(event_base_loop(s->base, EVLOOP_ONCE | EVLOOP_NONBLOCK) >= 0);
 }
 
+/* The server accepts a new client, starts its timeout, and reads what it has sent. */
+static void take_client(const struct server *s)
+{
+    for (int i = 0; i < 3; i++)
+        turn(s);
+}
+
+/* A child process needs real time for its reply, so the fake clock follows that wait. */
+static void turn_and_wait(const struct server *s, int fd)
+{
+    const unsigned portions = s->portions;
+
+    turn(s);
+    if (s->portions == portions && poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 1) == 0)
+        fake_clock.ns += NS_PER_MS;
+}
+
 /* Reads the reply until the server closes the connection. */
 static struct text answer_to(const struct server *s, int fd)
 {
@@ -172,7 +192,7 @@ static struct text answer_to(const struct server *s, int fd)
         if (n == 0 || (n < 0 && errno != EAGAIN))
             return t;
         if (n < 0)
-            turn(s);
+            turn_and_wait(s, fd);
         if (mono_sub(mono_now(), begin) > PATIENCE_NS)
             fail_msg("no end of the answer after %zu bytes", t.len);
     }
@@ -203,10 +223,14 @@ static void asks(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(requests); i++) {
         CLEANUP(fd_closep) int fd = client(s);
         CLEANUP(text_done) struct text got = {0}, want = {0};
+        const bool is_complete = requests[i].ends || strchr(requests[i].words, '\n') != NULL;
 
         say(fd, requests[i].words);
         if (requests[i].ends)
             assert_int_equal(shutdown(fd, SHUT_WR), 0);
+        take_client(s);
+        assert_int_equal(s->answers, i + is_complete);
+        fake_clock.ns += REQUEST_TIMEOUT_NS;
         got = answer_to(s, fd);
         text_printf(&want, "{\n  \"asked\": \"%s\"\n}\n", requests[i].asked);
         if (strcmp(text_str(&got), text_str(&want)) != 0)
@@ -221,10 +245,9 @@ static void answers_after_a_stall(void **state)
     int fd = client(s);
     CLEANUP(text_done) struct text said = {0};
 
-    for (int i = 0; i < 3; i++)
-        turn(s); /* accepts the client and starts its timeout */
+    take_client(s);
     say(fd, "bgp\n");
-    poll(NULL, 0, 300);
+    fake_clock.ns += 2 * REQUEST_TIMEOUT_NS;
     said = answer_to(s, fd);
     close(fd);
     assert_non_null(strstr(text_str(&said), "\"asked\": \"bgp\""));
@@ -282,6 +305,7 @@ static void goes_on_meanwhile(void **state)
         turn(s);
     (void)evtimer_assign(&tick, s->base, on_tick, s);
     (void)evtimer_add(&tick, &soon);
+    fake_clock.ns += soon.tv_usec * NS_PER_US;
     got = answer_to(s, fd);
     assert_string_equal(text_str(&got), "{\n  \"asked\": \"\"\n}\n");
     munmap(s->may_go, sizeof(*s->may_go));
@@ -306,19 +330,29 @@ static void answers_a_queue(void **state)
     }
 }
 
+static unsigned forks;
+
+static void on_fork(void)
+{
+    forks++;
+}
+
 static void waits_while_held(void **state)
 {
     const struct server *s = *state;
     int fds[] = {client(s), client(s)};
 
+    assert_int_equal(pthread_atfork(on_fork, NULL, NULL), 0);
     control_hold(s->control, true);
     for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
         say(fds[i], "\n");
         while (s->answers == i)
             turn(s);
-        assert_int_equal(poll(&(struct pollfd){.fd = fds[i], .events = POLLIN}, 1, 50), 0);
+        assert_int_equal(poll(&(struct pollfd){.fd = fds[i], .events = POLLIN}, 1, 0), 0);
     }
+    assert_int_equal(forks, 0);
     control_hold(s->control, false);
+    assert_int_equal(forks, ARRAY_SIZE(fds));
     for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
         CLEANUP(text_done) struct text got = answer_to(s, fds[i]);
 
@@ -438,7 +472,7 @@ static void forgets_a_client_that_is_gone(void **state)
         turn(s);
     close(fd);
     while (s->ended == 0 && mono_sub(mono_now(), begin) < PATIENCE_NS)
-        turn(s);
+        turn_and_wait(s, -1);
     assert_int_equal(s->ended, 1);
     assert_true(s->portions < MANY);
 }
