@@ -275,7 +275,7 @@ foreach name, deps : {
   'membership/peer_states': [membership],
   'heartbeat/heartbeat_cluster': [heartbeat_sim],
   'heartbeat/heartbeat_replay': [heartbeat_sim],
-  'heartbeat/heartbeat': [heartbeat],
+  'heartbeat/heartbeat': [fake_clock, heartbeat],
   'heartbeat/heartbeat_wire': [heartbeat],
   'heartbeat/ring_wire': [heartbeat],
   'heartbeat/heartbeat_patience': [heartbeat],

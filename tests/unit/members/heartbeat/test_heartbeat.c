@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sessions on real sockets in one loop, each with its own loopback address. */
+/* Sessions on real sockets in one loop with a fake clock, each with its own loopback address. */
 #include "heartbeat/heartbeat.h"
 
+#include "../../system/net/fake_clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 
@@ -94,10 +95,8 @@ static void run_until(struct fixture *f, condition_fn condition, const char *wha
     struct mono end = mono_add(mono_now(), 20 * NS_PER_SEC);
 
     while (!condition(f)) {
-        const struct timeval tick = {.tv_usec = 5000};
-
-        event_base_loopexit(f->base, &tick);
-        event_base_dispatch(f->base);
+        fake_clock.ns += MS;
+        event_base_loop(f->base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
         if (!mono_before(mono_now(), end))
             fail_msg("not in time: %s", what);
     }
