@@ -3,6 +3,7 @@
  * The client against a libevent server in the same loop, over plain HTTP/1.1: what handlers may do,
  * and what is reported. HTTP/2 and TLS are tested with the real API server.
  */
+#include "../net/fake_clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
@@ -16,6 +17,7 @@
 #include <event2/listener.h>
 #include <event2/util.h>
 #include <netdb.h>
+#include <poll.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -29,7 +31,7 @@
 
 #include <cmocka.h>
 
-enum { TOO_LONG_S = 60, BIG = 300000, SETTLE_US = 50000 };
+enum { TOO_LONG_S = 60, BIG = 300000, SETTLE_TURNS = 5 };
 
 struct world {
     struct event_base *base;
@@ -281,17 +283,33 @@ static struct kube_call *start(struct world *w, const char *path, const struct k
     return kube_call_start(w->client, &(struct kube_request){.method = "GET", .path = path}, h, w);
 }
 
+/* The fake clock runs at most ten times as fast as the real one, which TCP's timers use. */
+static void turn(struct world *w)
+{
+    (void)poll(NULL, 0, 1);
+    fake_clock.ns += 10 * NS_PER_MS;
+    event_base_loop(w->base, EVLOOP_NONBLOCK);
+}
+
+/* Runs the loop until a handler breaks it. */
+static void dispatch(struct world *w)
+{
+    do {
+        turn(w);
+    } while (!event_base_got_break(w->base));
+}
+
 static void run(struct world *w, unsigned count)
 {
     w->left = count;
-    event_base_dispatch(w->base);
+    dispatch(w);
 }
 
 /* Runs the loop until everything in progress has ended. */
 static void settle(struct world *w)
 {
-    event_base_loopexit(w->base, &(struct timeval){0, SETTLE_US});
-    event_base_dispatch(w->base);
+    for (int i = 0; i < SETTLE_TURNS; i++)
+        turn(w);
 }
 
 static void on_reply(void *arg, const struct kube_reply *reply)
@@ -534,7 +552,7 @@ static void test_cancel_in_handlers(void **state)
     for (size_t i = 0; i < ARRAY_SIZE(cancels); i++) {
         text_done(&w->log);
         w->call = start(w, cancels[i].path, &cancels[i].handlers);
-        event_base_dispatch(w->base);
+        dispatch(w);
         settle(w);
         assert_string_equal(text_str(&w->log), cancels[i].log);
         assert_int_equal(kube_client_stats(w->client).open_calls, 0);
@@ -589,7 +607,7 @@ static void test_cancel_other_that_fails_too(void **state)
     w->config.port = 1;
     start(w, "/x", &(struct kube_handlers){on_head, on_data, cancel_other_in_end});
     w->call = start(w, "/x", &plain);
-    event_base_dispatch(w->base);
+    dispatch(w);
     settle(w);
     assert_string_equal(text_str(&w->log), "first;");
 }
@@ -612,7 +630,7 @@ static void test_end_of_client(void **state)
 
     start(w, "/hold", &plain);
     while (w->held == NULL)
-        event_base_loop(w->base, EVLOOP_ONCE);
+        turn(w);
     start(w, "/x", &plain);
     (void)kube_fetch_start(w->client, &(struct kube_request){.method = "GET", .path = "/busy"},
                            on_reply, w);
@@ -658,6 +676,7 @@ int main(void)
         TEST(test_fetch_cancel),
     };
 
+    fake_clock.look = 1; /* so that the first attempt uses up connect_patience_ns */
     log_set_silent();
     signal(SIGPIPE, SIG_IGN);
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,7 +2,9 @@
 /* One ConfigurationState on a simulated server. The test decides when its changes are delivered. */
 #include "kube/kube_config_state.h"
 
+#include "../net/fake_clock.h"
 #include "base/mem.h"
+#include "base/mono.h"
 #include "base/text.h"
 #include "fake_client.h"
 #include "model/decode.h"
@@ -187,6 +189,19 @@ static void start(struct fixture *f)
     settle(f);
 }
 
+/* Lets time pass until there is a request, and returns how long that took. */
+static int64_t await_request(struct fixture *f)
+{
+    const int64_t begin_ns = fake_clock.ns;
+
+    while (fake_first() == NULL) {
+        assert_true(fake_clock.ns - begin_ns < 100 * NS_PER_SEC);
+        fake_clock.ns += 10 * NS_PER_MS;
+        event_base_loop(f->cluster.base, EVLOOP_NONBLOCK);
+    }
+    return fake_clock.ns - begin_ns;
+}
+
 static const char *status_text(const struct fixture *f, const char *name)
 {
     const char *s = json_string_value(json_object_get(json_object_get(f->object, "status"), name));
@@ -255,7 +270,6 @@ static void learns_while_refused(void **state)
 /* Without permission to create the object, the pause is longer than after another failure. */
 static void is_patient_without_a_right(void **state)
 {
-    const struct timeval many_pauses = {.tv_usec = 100000};
     struct fixture *f = *state;
 
     f->watch.is_synced = true;
@@ -263,9 +277,7 @@ static void is_patient_without_a_right(void **state)
     event_base_loop(f->cluster.base, EVLOOP_NONBLOCK);
     assert_string_equal(fake_first()->method, "POST");
     fake_answer(fake_first(), 403, "{}");
-    event_base_loopexit(f->cluster.base, &many_pauses);
-    event_base_dispatch(f->cluster.base);
-    assert_null(fake_first());
+    assert_in_range(await_request(f), 60 * NS_PER_SEC, 61 * NS_PER_SEC);
 }
 
 static void needs_no_pod(void **state)
@@ -411,16 +423,14 @@ static void tries_again(void **state)
     f->watch.is_synced = true;
     config_state_on_change(f->s);
     for (unsigned i = 0; i < 4; i++) {
-        while (fake_first() == NULL)
-            assert_int_equal(event_base_loop(f->cluster.base, EVLOOP_ONCE), 0);
+        assert_true(await_request(f) < 2 * NS_PER_SEC);
         assert_string_equal(fake_first()->method, "POST");
         if (i % 2 == 0)
             fake_break(fake_first());
         else
             fake_answer(fake_first(), 500, "{}");
     }
-    while (fake_first() == NULL)
-        assert_int_equal(event_base_loop(f->cluster.base, EVLOOP_ONCE), 0);
+    assert_true(await_request(f) < 2 * NS_PER_SEC);
     settle(f);
     assert_string_equal(status_text(f, "result"), "Unknown");
 }
