@@ -37,7 +37,7 @@ foreach file : ['announce/node', 'bfd/fake_bfd_socket', 'bgp/bgp_fsm_script', 'b
 endforeach
 
 bgp_fsm_script = [whole['bgp/bgp_fsm_script'], bgp]
-bgp_loopback = [whole['bgp/bgp_loopback'], bgp]
+bgp_loopback = [whole['bgp/bgp_loopback'], whole['net/fake_clock'], bgp]
 config_world = [whole['config/world'], config]
 decide_fixture = [whole['decide/fixture'], decide]
 ipam_builder = [whole['ipam/builder'], ipam]
@@ -149,7 +149,7 @@ foreach name, deps : {
   'bgp/bgp_fsm': [bgp_fsm_script],
   'bgp/bgp_fsm_agree': [bgp_fsm_script],
   'bgp/bgp_fsm_pair': [bgp],
-  'bgp/bgp_linger': [fake_clock, bgp_loopback],
+  'bgp/bgp_linger': [bgp_loopback],
   'bgp/bgp_next_hop': [bgp],
   'bgp/bgp_offer_fsm': [bgp_fsm_script],
   'bgp/bgp_open': [bgp],

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "bgp_loopback.h"
 
+#include "../../system/net/fake_clock.h"
 #include "base/mem.h"
 #include "net/tcp.h"
 
@@ -80,12 +81,13 @@ void engine_free(struct fixture *f)
     free(f);
 }
 
-static void engine_turn(struct fixture *f, int fd)
+/* TCP's timers use the real clock, so the fake one must not run ahead while we wait for them. */
+void engine_turn(struct fixture *f, int fd)
 {
     struct pollfd p = {.fd = fd, .events = POLLIN};
 
     event_base_loop(f->base, EVLOOP_NONBLOCK);
-    (void)poll(&p, 1, 1);
+    fake_clock.ns += poll(&p, 1, 1) == 0 ? NS_PER_MS : 10 * NS_PER_US;
 }
 
 struct bgp_peer_view engine_view(struct fixture *f, const char *name)
@@ -107,8 +109,13 @@ bool engine_wait(struct fixture *f, const char *name, enum bgp_state state)
 
 void engine_idle(struct fixture *f, int64_t ns)
 {
-    for (struct mono end = mono_add(mono_now(), ns); mono_before(mono_now(), end);)
+    enum { TURNS = 10 };
+
+    for (int i = 0; i < TURNS; i++) {
         engine_turn(f, -1);
+        fake_clock.ns += ns / TURNS;
+    }
+    engine_turn(f, -1);
 }
 
 struct bgp_peer_options peer_of(const char *name, uint16_t port)

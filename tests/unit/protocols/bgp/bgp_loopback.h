@@ -2,7 +2,7 @@
 /*
  * The engine against a router over loopback. The test plays the router, and reads and writes its
  * messages as bytes. The loop of the engine runs while the test waits; a wait fails after
- * PATIENCE_NS.
+ * PATIENCE_NS on the fake clock.
  */
 #pragma once
 
@@ -37,6 +37,9 @@ struct fixture {
 
 struct fixture *engine_new(uint16_t listen_port);
 void engine_free(struct fixture *f);
+/* Runs the loop, and waits up to 1 ms for input on `fd`, which may be -1. */
+void engine_turn(struct fixture *f, int fd);
+/* Lets `ns` pass faster than real time. Use it to show that something does not happen. */
 void engine_idle(struct fixture *f, int64_t ns);
 bool engine_wait(struct fixture *f, const char *name, enum bgp_state state);
 struct bgp_peer_view engine_view(struct fixture *f, const char *name);
@@ -46,6 +49,13 @@ size_t engine_seen(const struct fixture *f, enum bgp_event event, const char *pe
 void engine_put(struct fixture *f, uint32_t first, size_t count);
 /* A peer at 127.0.0.1, with IPv4 only. */
 struct bgp_peer_options peer_of(const char *name, uint16_t port);
+
+/* Runs the loop until the condition holds, and fails if that takes QUIET_NS. */
+#define ENGINE_EXPECT_SOON(f, condition)                                                           \
+    for (const struct mono since = mono_now(); !(condition); engine_turn(f, -1)) {                 \
+        if (mono_sub(mono_now(), since) >= QUIET_NS)                                               \
+            fail_msg("not in time: %s", #condition);                                               \
+    }
 
 /* --- the router's side --- */
 

@@ -3,8 +3,10 @@
 #include "bgp_loopback.h"
 #include "refresh_request.h"
 
+#include "../../system/net/fake_clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/system.h"
 #include "net/tcp.h"
 
 #include <poll.h>
@@ -21,6 +23,19 @@
 
 #include <cmocka.h>
 
+/* The engine does not run for `ns`. Meanwhile, TCP delivers what either side has written. */
+static void stall(struct fixture *f, struct router *r, int64_t ns)
+{
+    for (int ms = 0;; ms++) {
+        assert_true(ms < PATIENCE_NS / NS_PER_MS);
+        if (poll(&(struct pollfd){.fd = r->fd, .events = POLLIN}, 1, 1) > 0)
+            router_read(r);
+        else if (!engine_view(f, "r").awaits_ack && !system_tcp_awaits_ack(r->fd))
+            break;
+    }
+    fake_clock.ns += ns;
+}
+
 /* If a KEEPALIVE empties the queue of updates, the RIB still continues. */
 static void test_keepalive_empties_queue(void **state)
 {
@@ -28,19 +43,12 @@ static void test_keepalive_empties_queue(void **state)
     struct fixture *f = engine_new(0);
     struct bgp_peer_options p = peer_of("r", 0);
     struct message *m = xcalloc(1, sizeof(*m));
-    struct mono end;
     struct router r;
 
     (void)state;
     p.fsm.keepalive_s = 1;
     r = router_slow(f, &p, ROUTES);
-    end = mono_add(mono_now(), 3 * NS_PER_SEC / 2);
-    while (mono_before(mono_now(), end)) { /* the engine does not run, its timer expires */
-        struct pollfd wait = {.fd = r.fd, .events = POLLIN};
-
-        if (poll(&wait, 1, 10) > 0)
-            router_read(&r);
-    }
+    stall(f, &r, 3 * NS_PER_SEC / 2);
     for (size_t announced = 0; announced < ROUTES;) {
         m->header.len = 0;
         assert_true(router_take(f, &r, m));
@@ -84,11 +92,11 @@ static void test_burst_in_pieces(void **state)
     for (uint32_t i = 0; i < PEERS; i++)
         pending += bgp_rib_peer_pending(bgp_routes(f->bgp), i);
     assert_in_range(pending, 1, PEERS);
-    engine_idle(f, QUIET_NS);
     for (uint32_t i = 0; i < PEERS; i++) {
-        assert_false(bgp_rib_peer_pending(bgp_routes(f->bgp), i));
-        router_free(&r[i]);
+        ENGINE_EXPECT_SOON(f, !bgp_rib_peer_pending(bgp_routes(f->bgp), i));
     }
+    for (uint32_t i = 0; i < PEERS; i++)
+        router_free(&r[i]);
     engine_free(f);
 }
 
@@ -150,11 +158,11 @@ static void test_why_it_ended(void **state)
     (void)state;
     p.key.address = ip_v4(0x7f000003);
     bgp_set_peers(f->bgp, &p, 1);
-    engine_idle(f, QUIET_NS);
-    assert_string_equal(engine_view(f, "r").last_error, "Connection refused");
+    ENGINE_EXPECT_SOON(f, str_eq(engine_view(f, "r").last_error, "Connection refused"));
     router_establish_from(f, &r, "r", 0x7f000003, port);
     bgp_notification_write(&w, &cease);
     router_send(&r, w.start, w.len);
+    ENGINE_EXPECT_SOON(f, engine_seen(f, BGP_PEER_DOWN, "r") > 0);
     engine_idle(f, QUIET_NS);
     assert_non_null(strstr(last_text(f, BGP_PEER_DOWN), "peer sent 0x0604"));
     assert_non_null(strstr(engine_view(f, "r").last_error, "peer sent 0x0604"));
@@ -324,7 +332,7 @@ static void test_own_stall(void **state)
     r = router_with_session(f, &p, v4_caps);
     bgp_keepalive_write(&w);
     router_send(&r, w.start, w.len);
-    (void)poll(NULL, 0, 3200);
+    stall(f, &r, 3200 * NS_PER_MS);
     bgp_set_peers(f->bgp, &p, 1);
     engine_idle(f, QUIET_NS);
     assert_int_equal(engine_view(f, "r").state, BGP_STATE_ESTABLISHED);

@@ -237,6 +237,7 @@ static void test_shutdown(void **state)
             fail_msg("%s", endings[i].name);
         close(r.fd);
         r.fd = -1;
+        ENGINE_EXPECT_SOON(f, f->done > 0);
         engine_idle(f, QUIET_NS);
         assert_int_equal(f->done, 1);
         engine_free(f);
