@@ -11,23 +11,25 @@
 #include "base/text.h"
 #include "manifest/manifest.h"
 
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { STEPS = 150, FILES = 6, TICK_MS = 10 /* longer than the resolution of file times */ };
+enum { STEPS = 150, FILES = 6 };
 
-static time_t ahead; /* seconds added to the cache's clock since a file was written */
+static time_t written; /* when the last file was written */
+static time_t ahead;   /* the cache's clock stands still this many seconds later */
+static long writes;
 
-time_t __real_time(time_t *t);
 time_t __wrap_time(time_t *t);
 
 time_t __wrap_time(time_t *t)
 {
-    return __real_time(t) + ahead;
+    assert_null(t);
+    return written + ahead;
 }
 
 struct stage {
@@ -43,14 +45,20 @@ static const char *path_of(const struct stage *s, const char *name)
     return path;
 }
 
+/* Sets the modification time, because the kernel may give two quick writes the same one. */
 static void put(const struct stage *s, const char *name, const char *text)
 {
+    const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT}, {.tv_nsec = ++writes * 1000}};
     FILE *f = fopen(path_of(s, name), "w");
+    struct stat st;
 
     assert_non_null(f);
     fputs(text, f);
+    fflush(f);
+    assert_int_equal(futimens(fileno(f), times), 0);
+    assert_int_equal(fstat(fileno(f), &st), 0);
+    written = st.st_ctime;
     fclose(f);
-    poll(NULL, 0, TICK_MS);
 }
 
 static int stage_make(void **state)
