@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "membership/member_features.h"
+#include "peering/peering_options.h"
 
 #include <stdlib.h>
 
@@ -13,7 +14,6 @@
 #define RESTART_NS (10 * NS_PER_SEC)
 #define LOOK_NS (500 * NS_PER_MS)
 #define UNCONFIRMED_NS (2 * NS_PER_SEC) /* a speaker that has started gets this long to connect */
-#define DEFAULT_HOLD_NS (90 * NS_PER_SEC)
 
 void med_failover_init(struct med_failover *f, struct event_base *base, void (*again)(void *arg),
                        void *arg)
@@ -43,7 +43,7 @@ static int64_t longest_hold_ns(const struct snapshot *cfg)
 
     for (size_t i = 0; i < cfg->peer_count; i++) {
         const struct peer *p = &cfg->peers[i];
-        const int64_t ns = p->hold_time.set ? p->hold_time.ns : DEFAULT_HOLD_NS;
+        const int64_t ns = p->hold_time.set ? p->hold_time.ns : PEERING_DEFAULT_HOLD_S * NS_PER_SEC;
 
         if (p->fails_over_by_med && ns > longest_ns)
             longest_ns = ns;

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Converts BGPPeers and BFDProfiles to the options of the BGP and BFD engines. Pure. */
+#include "peering/peering_options.h"
+
 #include "peering/peering_int.h"
 
 enum {
     DEFAULT_PORT = 179,
     RESTART_S = 120,
     MAX_TTL = 255,
-    /* The shortest timers and the highest TTL among MetalLB's BGP modes, so that the peers of each
+    /* The shortest timer and the highest TTL among MetalLB's BGP modes, so that the peers of each
      * mode stay reachable and fail over no later. */
-    HOLD_S = 90,
     KEEPALIVE_S = 30,
     EBGP_TTL = 64,
 };
@@ -24,7 +25,7 @@ static uint16_t whole_seconds(struct opt_duration d)
 static void set_timers(struct bgp_fsm_options *o, const struct peer *p)
 {
     o->connect_s = whole_seconds(p->connect_time);
-    o->hold_s = HOLD_S;
+    o->hold_s = PEERING_DEFAULT_HOLD_S;
     o->keepalive_s = KEEPALIVE_S;
     if (!p->hold_time.set)
         return;
