@@ -127,16 +127,16 @@ static bool is_draining(const struct endpoint *e)
 }
 
 /* With publishNotReadyAddresses, a Pod that still serves gives way only to one that serves too. */
-static enum grade grade_of_endpoint(const struct endpoint *e, struct object_list slices)
+static enum grade grade_of_endpoint(const struct endpoint *e, bool has_draining)
 {
-    if (endpoint_counts(e) && !endpoint_is_serving(e) && endpoint_find(slices, is_draining) != NULL)
+    if (endpoint_counts(e) && !endpoint_is_serving(e) && has_draining)
         return GRADE_PUBLISHED;
     if (endpoint_is_staying(e))
         return GRADE_READY;
     return endpoint_counts(e) ? GRADE_LEAVING : GRADE_DOUBTFUL;
 }
 
-static enum grade best_endpoint(struct object_list slices, const char *node)
+static enum grade best_endpoint(struct object_list slices, const char *node, bool has_draining)
 {
     enum grade best = GRADE_DOUBTFUL;
 
@@ -149,16 +149,16 @@ static enum grade best_endpoint(struct object_list slices, const char *node)
 
             if (!str_eq(e->node, node))
                 continue;
-            grade = grade_of_endpoint(e, slices);
+            grade = grade_of_endpoint(e, has_draining);
             best = grade > best ? grade : best;
         }
     }
     return best;
 }
 
-static enum grade grade_of(const struct ipam *m, const struct claim *c, const struct candidate *n)
+static enum grade grade_of(const struct ipam *m, const struct claim *c, const struct candidate *n,
+                           struct object_list slices, bool has_draining)
 {
-    const struct meta *service = &c->service->meta;
     const struct node *node = &n->node->node;
     enum grade grade =
         node_drain_in(m->nodes.store, n->node) != NODE_DRAIN_NO ? GRADE_LEAVING : GRADE_READY;
@@ -166,8 +166,7 @@ static enum grade grade_of(const struct ipam *m, const struct claim *c, const st
     if (node->is_unready || node->network_unavailable)
         grade = GRADE_DOUBTFUL;
     if (str_eq(c->service->service.external_traffic_policy, "Local")) {
-        const enum grade pods = best_endpoint(
-            store_slices(m->nodes.store, service->namespace, service->name), n->node->meta.name);
+        const enum grade pods = best_endpoint(slices, n->node->meta.name, has_draining);
 
         grade = pods < grade ? pods : grade;
     }
@@ -208,6 +207,9 @@ static struct candidates candidates_of(const struct ipam *m, const struct claim 
                                        const struct pool *p)
 {
     const struct object_list nodes = store_list(m->nodes.store, OBJ_NODE);
+    const struct object_list slices =
+        store_slices(m->nodes.store, c->service->meta.namespace, c->service->meta.name);
+    const bool has_draining = endpoint_find(slices, is_draining) != NULL;
     struct candidates all = {.items = xcalloc(nodes.count + 1, sizeof(*all.items))};
 
     for (size_t i = 0; i < nodes.count; i++) {
@@ -224,7 +226,7 @@ static struct candidates candidates_of(const struct ipam *m, const struct claim 
         if (host_pod_on(m, c->service, n.node) == HOST_POD_BLOCKED)
             all.spares_probes = true;
         else
-            n.grade = grade_of(m, c, &n);
+            n.grade = grade_of(m, c, &n, slices, has_draining);
         all.items[all.count++] = n;
     }
     return all;
