@@ -30,11 +30,11 @@ def remove_speakers(cluster, *names):
         del cluster.api.objects["pods", NAMESPACE, f"speaker-{name}"]
 
 
-def reject(cluster, age_s):
+def reject(cluster, age_s, why=VIOLATION, owner="metallb-speaker"):
     cluster.api.put("events", {
         "apiVersion": "v1", "kind": "Event", "metadata": {"name": "a", "namespace": NAMESPACE}, "reason": "FailedCreate",
-        "involvedObject": {"kind": "DaemonSet", "name": "metallb-speaker"},
-        "message": f'Error creating: pods "a" is forbidden: {VIOLATION}',
+        "involvedObject": {"kind": "DaemonSet", "name": owner},
+        "message": f'Error creating: pods "a" is forbidden: {why}',
         "lastTimestamp": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - age_s))})
 
 
@@ -73,6 +73,14 @@ def test_pod_security(cluster, missing):
     assert f"is rejected ({VIOLATION}); run `kubectl label --overwrite namespace {NAMESPACE} " in problems(cluster)
     reject(cluster, 3000)
     assert "PodSecurity" not in problems(cluster)
+
+
+@pytest.mark.parametrize("missing", [["speaker-oak"], [f"speaker-{name}" for name in IPS], ["controller"]])
+def test_a_quota(cluster, missing):
+    for name in missing:
+        del cluster.api.objects["pods", NAMESPACE, name]
+    reject(cluster, 60, "exceeded quota", owner=missing[0].split("-")[0])
+    assert f"is rejected (exceeded quota); run `kubectl get events -n {NAMESPACE}`, and change that rule or quota" in problems(cluster)
 
 
 def test_a_rejection_is_over_once_a_pod_was_created(cluster):

@@ -159,6 +159,7 @@ static const char *after_colon(const char *reason, struct arena *a)
     return reason != NULL ? arena_printf(a, ": %s", reason) : "";
 }
 
+/* These phrases come from the API server, the scheduler and the C library, without a code. */
 static const char *remedy(const struct plan *p, const char *reason, const char *otherwise,
                           struct arena *a)
 {
@@ -170,10 +171,13 @@ static const char *remedy(const struct plan *p, const char *reason, const char *
     if (reason != NULL &&
         (strstr(reason, "free ports") != NULL || strstr(reason, "already in use") != NULL))
         return "stop the program that uses the port, such as another load balancer, or choose another port";
-    if (reason != NULL && strstr(reason, "is rejected (") != NULL)
-        return arena_printf(a, "run `kubectl get events -n %s`, and change that rule or quota",
-                            p->namespace);
     return otherwise;
+}
+
+static const char *refusal_remedy(const struct plan *p, struct arena *a)
+{
+    return arena_printf(a, "run `kubectl get events -n %s`, and change that rule or quota",
+                        p->namespace);
 }
 
 /* The node of a controller Pod, if it is down; else NULL. */
@@ -201,10 +205,10 @@ const struct problem *own_pods_no_controller(const struct plan *p, struct arena 
                          node),
             "bring that node back, or delete the controller's Pod so that it starts on another node");
     reason = reason_of(find_pod(p, "controller", NULL, a), a);
-    if (reason == NULL)
-        reason = refusal_of(p, "controller", a);
     look = arena_printf(a, "run `kubectl describe pods -n %s`, and read the log of the controller",
                         p->namespace);
+    if (reason == NULL && (reason = refusal_of(p, "controller", a)) != NULL)
+        look = refusal_remedy(p, a);
     return PROBLEM(a, NO_CONTROLLER, p->namespace, after_colon(reason, a),
                    remedy(p, reason, look, a));
 }
@@ -212,14 +216,15 @@ const struct problem *own_pods_no_controller(const struct plan *p, struct arena 
 const struct problem *own_pods_no_speakers(const struct plan *p, struct arena *a)
 {
     const char *reason = own_pods_speaker_reason(p, NULL, a);
+    const char *look = "see the DaemonSet of the speakers";
 
-    if (reason == NULL)
-        reason = refusal_of(p, "speaker", a);
+    if (reason == NULL && (reason = refusal_of(p, "speaker", a)) != NULL)
+        look = refusal_remedy(p, a);
     return PROBLEM(a, NO_SPEAKERS,
                    reason != NULL
                        ? arena_printf(a, ": the DaemonSet's Pod%s", reason + strlen("its Pod"))
                        : "",
-                   remedy(p, reason, "see the DaemonSet of the speakers", a));
+                   remedy(p, reason, look, a));
 }
 
 const struct problem *own_pods_speakers_not_ready(const struct plan *p, struct string_list nodes,
@@ -234,7 +239,9 @@ const struct problem *own_pods_speaker_refused(const struct plan *p, struct aren
 {
     const char *reason = refusal_of(p, "speaker", a);
 
-    return reason != NULL ? PROBLEM(a, SPEAKER_REJECTED, reason, remedy(p, reason, "", a)) : NULL;
+    return reason != NULL
+               ? PROBLEM(a, SPEAKER_REJECTED, reason, remedy(p, reason, refusal_remedy(p, a), a))
+               : NULL;
 }
 
 const struct problem *own_pods_all_speakers_fail(const struct plan *p, struct arena *a)
