@@ -71,6 +71,7 @@ fuzz_targets = {
   'speaker_report': [model],
   'earlier_report': [diagnose],
   'route_message': [net],
+  'template_text': [manifest],
   'unrendered': [model],
   'values': [base],
   'web_upload': [web_documents],
