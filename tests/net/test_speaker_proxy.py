@@ -164,8 +164,10 @@ def test_off(pair):
     pair.until_answered("elm")
 
 
-def test_a_returning_node_waits_for_its_proxy_with_a_shared_address(pair):
-    """The Service that has only the IPv6 address elects the other node, and does not ask this one's proxy."""
+@pytest.mark.parametrize("others", [0, 3000])
+def test_a_returning_node_waits_for_its_proxy_with_a_shared_address(pair, others):
+    """The Service that has only the IPv6 address elects the other node, and does not ask this one's proxy. With many other Services,
+    that node offers the addresses before this one has evaluated them all."""
     first = natural_owner(IP, NODES)
     second, = set(NODES) - {first}
     ip6 = next(a for a in (f"2001:db8::1:{i}" for i in range(1, 99)) if natural_owner(a, NODES) == second)
@@ -180,6 +182,7 @@ def test_a_returning_node_waits_for_its_proxy_with_a_shared_address(pair):
     pair.net.stop(pair.wire.processes.pop(first).process)
     pair.until_answered(second)
 
+    pair.apis[first].put("services", *(service(f"without-ip-{i}") for i in range(others)))
     pair.proxies[first].forwards = False
     pair.wire.processes[first] = Speaker(pair.net, first, pair.apis[first], "--wait-for-proxy=30s")
     until(lambda: pair.knows_all(pair.wire.processes[first]), PATIENCE, "it has joined")

@@ -368,10 +368,24 @@ static bool is_held(const struct announcer *a, const struct announced *s,
 }
 
 /*
- * Does not ask about a Service during the first pass, or if that pass has found it without an
- * owner: this process has restarted, and resumes at once. Nor does it ask about terminating
- * endpoints, to which kube-proxy forwards while it reports "not ready".
+ * A process that has restarted resumes a Service at once, unless another node has taken it over.
+ * That node's reply can arrive during the first pass, even before a Service that shares the address
+ * has had its turn.
  */
+static bool resumes(const struct announcer *a, const struct announced *s,
+                    const struct node_verdict *verdict)
+{
+    if (a->is_complete)
+        return handover_is_vacant(s);
+    for (size_t i = 0; i < verdict->ip_count; i++) {
+        if (handover_has_other_owner(a->handover, verdict->ips[i]))
+            return false;
+    }
+    return true;
+}
+
+/* Does not ask about terminating endpoints, to which kube-proxy forwards while it reports "not
+ * ready". */
 static enum handover_obstacle proxy_obstacle(const struct announcer *a, const struct announced *s,
                                              const struct node_verdict *verdict)
 {
@@ -387,7 +401,7 @@ static enum handover_obstacle proxy_obstacle(const struct announcer *a, const st
     if (proxy_startup_may_be_late(a->proxy_startup) && handover_has_messages(a->handover))
         return OBSTACLE_PROXY_STARTS;
     if (a->proxies == NULL || verdict->health_port == 0 || !verdict->is_ready_here ||
-        s->protocols != 0 || !a->is_complete || handover_is_vacant(s))
+        s->protocols != 0 || resumes(a, s, verdict))
         return OBSTACLE_NONE;
     node = proxy_health_address(&a->node, verdict->ips, verdict->ip_count);
     return obstacles[proxy_health_look(a->proxies, s, node, verdict->health_port)];

@@ -624,6 +624,18 @@ bool handover_answers_for(const struct handover *h, struct ip ip)
     return l2_has(h->options.l2, ip);
 }
 
+static bool has_other_owner(const struct handover_fsm *f)
+{
+    return f->is_exclusive && f->peer_stance >= STANCE_ENDS && !handover_fsm_announces(f);
+}
+
+bool handover_has_other_owner(const struct handover *h, struct ip ip)
+{
+    const struct record *r = record_find(h, ip, ANNOUNCE_LAYER2);
+
+    return r != NULL && has_other_owner(&r->fsm);
+}
+
 bool handover_is_vacant(const struct announced *s)
 {
     for (const struct party *p = s->parties; p != NULL; p = p->next_of_service) {
@@ -652,7 +664,7 @@ const char *handover_peer_of(const struct handover *h, const struct announced *s
     for (const struct party *p = s->parties; p != NULL; p = p->next_of_service) {
         const struct handover_fsm *f = &p->record->fsm;
 
-        if (f->is_exclusive && f->peer_stance >= STANCE_ENDS && !handover_fsm_announces(f))
+        if (has_other_owner(f))
             return handover_peers_name(h->peers, f->peer);
     }
     return NULL;

@@ -60,6 +60,8 @@ void handover_forget(struct handover *h, struct announced *s); /* for both proto
 
 /* Does this node announce the address by Layer 2, for any Service? */
 bool handover_answers_for(const struct handover *h, struct ip ip);
+/* Has another node replied that it announces the address by Layer 2? */
+bool handover_has_other_owner(const struct handover *h, struct ip ip);
 /* Has this node asked for all Layer 2 addresses of the Service, with no obstacle and no owner? */
 bool handover_is_vacant(const struct announced *s);
 /* Does this node announce the Service by BGP in place of a stale node? */
