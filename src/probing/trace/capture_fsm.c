@@ -321,19 +321,22 @@ static void find_worst_client(struct capture_summary *s, const struct capture_fs
 {
     for (size_t i = 0; i < c->count; i++) {
         unsigned failures = 0;
+        const struct flow *answered = NULL;
 
         for (size_t k = i; k < c->count && fate_is_failure(fates[i]); k++) {
             const struct flow *f = &c->flows[k];
 
-            if (!f->is_probe && fate_is_failure(fates[k]) && ip_eq(f->client, c->flows[i].client))
-                failures += fates[k] >= FATE_STALLED ? 2 : f->in.syns;
+            if (f->is_probe || !fate_is_failure(fates[k]) || !ip_eq(f->client, c->flows[i].client))
+                continue;
+            failures += fates[k] >= FATE_STALLED ? 2 : f->in.syns;
+            if (answered == NULL && f->out.syns > 0)
+                answered = f;
         }
         if (failures > s->client_failures) {
             s->client_failures = (uint16_t)failures;
             s->client = c->flows[i].client;
             s->client_link = c->flows[i].link;
-            s->is_asymmetric =
-                c->flows[i].out.syns > 0 && c->flows[i].out.ifindex != c->flows[i].link;
+            s->is_asymmetric = answered != NULL && answered->out.ifindex != answered->link;
         }
     }
 }

@@ -31,6 +31,7 @@ static struct segment segment_of(char letter, bool is_probe)
         {'S', CLIENT, VIP, SEGMENT_SYN, ISN, 0, 0, 1, false},
         {'O', NODE, VIP, SEGMENT_SYN, 1, 0, 0, 1, false}, /* another client connects */
         {'o', NODE, VIP, SEGMENT_ACK, 2, 0, 0, 1, false},
+        {'E', CLIENT, VIP, SEGMENT_SYN, 9, 0, 0, 1, false},   /* an earlier connection */
         {'B', CLIENT, VIP, SEGMENT_SYN, ISN, 0, 0, 9, false}, /* the copy on a bond */
         {'f', NODE, POD, SEGMENT_SYN, ISN, 0, 0, 2, true},    /* forwarded */
         {'k', CLIENT, POD, SEGMENT_SYN, ISN, 0, 0, 2, true},  /* with its source IP kept */
@@ -133,6 +134,9 @@ static void replies_on_another_link(void **state)
     /* These clients give up before they retransmit. */
     assert_int_equal(summary_of(play("S", false, 0), 2).client_link, 1);
     assert_false(summary_of(play("Sfps", false, 0), 2).is_asymmetric);
+    /* The first connection gets no reply at all. */
+    assert_true(summary_of(play("ESfpb", false, 0), 2).is_asymmetric);
+    assert_false(summary_of(play("ESfps", false, 0), 2).is_asymmetric);
 }
 
 static void probes_and_direct_server_return(void **state)
