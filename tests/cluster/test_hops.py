@@ -362,10 +362,15 @@ def test_monitor_off_sends_nothing(lab):
 
 
 def test_a_router_that_refuses_ipv6(lab):
+    """The changes reset all sessions. `explain` knows the cause when the first is back, but the metric of a node needs its own."""
+    def unannounced():
+        metrics = lab.net.run("elm", "curl", "-sfk", "--oauth2-bearer", lab.plane.token("scraper"), "https://127.0.0.1:9120/metrics")
+        return [line for line in metrics.splitlines() if line.startswith("steellb_service_unannounced") and line.endswith(" 1")]
+
     lab.plane.admin.apply(pool("bgp", "198.18.0.0/24", "2001:db8:ff::/120"))
-    lab.plane.admin.patch("BGPPeer", "router", {"spec": {"dualStackAddressFamily": True}}, NAMESPACE)
     for node in routed.AT.values():
         lab.router.configure(f"router bgp {routed.ROUTER_AS}", "address-family ipv6 unicast", f"no neighbor {node} activate")
+    lab.plane.admin.patch("BGPPeer", "router", {"spec": {"dualStackAddressFamily": True}}, NAMESPACE)
     lab.publish("six", "2001:db8:ff::1", facts("healthy")["port"], ipFamilies=["IPv6"])
     until(lambda: "has not negotiated IPv6" in lab.explain("six", "yes")["verdict"], PATIENCE, "the cause", step=0.5)
     assert lab.explain("six", "yes")["status"] == 1
@@ -373,6 +378,4 @@ def test_a_router_that_refuses_ipv6(lab):
     lab.plane.create_account("scraper")
     lab.plane.admin.apply({"apiVersion": RBAC + "/v1", "kind": "ClusterRoleBinding", "metadata": {"name": "scraper"}, "subjects": [scraper],
                            "roleRef": {"apiGroup": RBAC, "kind": "ClusterRole", "name": "system:monitoring"}})
-    metrics = lab.net.run("elm", "curl", "-sfk", "--oauth2-bearer", lab.plane.token("scraper"), "https://127.0.0.1:9120/metrics")
-    assert [line for line in metrics.splitlines() if line.startswith("steellb_service_unannounced") and line.endswith(" 1")] == [
-        'steellb_service_unannounced{service="default/six"} 1']
+    assert until(unannounced, PATIENCE, "the metric", step=0.5) == ['steellb_service_unannounced{service="default/six"} 1']
