@@ -68,7 +68,7 @@ CASES = {
     "next-hop": Case("degraded", ["Node {other} receives the packets, but"], "{other} arrives ip daddr {ip} drop", subnet=BGP),
     "router-drops": Case("broken", ["lost before they reach", "On the router"], "router passes ip daddr {ip} drop", True,
                          subnet=BGP, client="pod-oak"),  # a Pod still gets through
-    "return-path": Case("broken", ["The replies leave node {owner}"], "router passes ip saddr {ip} drop", True),
+    "return-path": Case("broken", ["The replies leave node {owner}, but"], "router passes ip saddr {ip} drop", True),
     "mtu": Case("broken", ["Check the MTU"], "router passes ip saddr {ip} meta length > 1000 drop", True),
     "hung-application": Case("broken", ["requests get no response from Pod web-{owner}"], "", True, LOCAL),
     "syn-rate-limit": Case("healthy", [", and answers"],
