@@ -68,8 +68,18 @@ def until_given_back(site, count):
     until_counts(site, protected=count, unprotected=0)
 
 
+def until_liberal(site, connections, idle, others):
+    """Waits for that many liberal entries beside those of the idle connections, which need traffic to learn their windows again. oak
+    keeps those windows, unless fir has adopted the connections twice: it then cannot tell whether oak has missed packets."""
+    def is_reached():
+        adopted_again = site.status("fir")["protection"]["adopted"] > len(connections)
+        return (liberal_entries(site, "oak"), liberal_entries(site, "fir")) == (others + len(idle) * adopted_again, others + len(idle))
+    until(is_reached, 90, "window checks", step=0.5)
+
+
 def test_a_false_death_leaves_no_trace(site):
-    """The Pod's node is then silent for longer than its peers wait, which resets the connections that it still has."""
+    """The Pod's node is then silent for longer than its peers wait, which resets the connections that it still has.
+    Meanwhile, it may declare oak dead and adopt them again."""
     connections = protected(site, 6)
     bulk, chatty, once, idle = connections[0::3], connections[1::6], connections[4::6], connections[2::3]
     with transfers(bulk), busy(chatty):
@@ -78,6 +88,7 @@ def test_a_false_death_leaves_no_trace(site):
         assert broken(once, 20000) == 0
         site.mend("oak")
         until_given_back(site, len(connections))
+        until_liberal(site, connections, idle, others=len(bulk + chatty + once))
     site.cut("fir")
     for client, _ in once:
         client.sendall(b"?")
@@ -90,7 +101,7 @@ def test_a_false_death_leaves_no_trace(site):
     until_given_back(site, len(connections))
     site.steer("oak")
     with transfers(bulk), busy(chatty + once):
-        until(lambda: (liberal_entries(site, "oak"), liberal_entries(site, "fir")) == (0, len(idle)), 90, "window checks", step=1)
+        until_liberal(site, connections, idle, others=0)
         time.sleep(1)
     assert broken(idle, 200000) == 0
     assert "steellb_freeze" not in site.net.run("oak", "nft", "list", "tables") + site.net.run("fir", "nft", "list", "tables")
