@@ -192,6 +192,8 @@ def test_a_link_local_gateway(site):
 
 def test_faults(site):
     site.start()
+    site.until_members("oak")
+    until(lambda: site.whole_status("oak")["announcing"], PATIENCE, "the announcement")
     for value, reason, words in (("router", "InvalidAnnotation", '"router" is not the IP of a router'),
                                  ("203.0.113.1", "gatewayUnusable", "it has no address in that subnet"),
                                  (site.at["oak"][0], "gatewayUnusable", "it has that IP itself")):

@@ -10,6 +10,7 @@ from lab import netns
 from lab.folder import NODES, PATIENCE, Folder, Process, endpoints, l2_advertisement, node, pool, service
 from lab.lan import ETH_P_IPV6, Ear, address, arp_fields, build_lan
 from lab.netns import mac_bytes, until
+from lab.speakers import natural_owner
 
 PAIR = NODES[:2]
 VIP = {"IPv4": "198.18.0.10", "IPv6": "2001:db8::10"}
@@ -46,7 +47,7 @@ class Site:
                                      "--secret-file", net.folder + "/secret", "--fast-detect=100msx3") for n in PAIR}
         for process in self.processes.values():
             process.ready().until_status(lambda s: sum(m["alive"] for m in s["members"]) == 2 and s["fastDetection"] == "on")
-        self.owner = self.processes[PAIR[0]].status()["services"][0]["node"]
+        self.owner = natural_owner(VIP[family], PAIR)
         [self.other] = set(PAIR) - {self.owner}
         until(lambda: self.has(self.owner) and not self.has(self.other), PATIENCE, "one owner")
         self.ear = Ear(net) if family == "IPv4" else Ear(net, protocol=ETH_P_IPV6)
