@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The speaker's nftables table, without kube-proxy. tests/cluster/test_address_rules.py has the tests with traffic."""
 import json
+import os
 import re
+import signal
 import socket
 import sys
 import time
@@ -9,9 +11,10 @@ import time
 import pytest
 
 from lab import forwarding, lan, netns, without_netfilter
-from lab.folder import PATIENCE, binary, endpoints, l2_advertisement, node, pool, service, steellb, without_expressions
+from lab.folder import PATIENCE, ask, binary, endpoints, l2_advertisement, node, pool, service, steellb, without_expressions
 from lab.netns import InNamespace, until
 from lab.objects import node_at
+from lab.programs import rules_process
 from lab.saved_rules import check_reload, tables_after_boot
 from lab.speaker_pair import AT, PODS, RULES, SpeakerPair
 
@@ -87,6 +90,26 @@ def connects(net, ip, timeout=PATIENCE):
     with InNamespace(net._name("oak")), socket.create_server(("", 80)), InNamespace(net._name("client")), socket.socket() as client:
         client.settimeout(timeout)
         return client.connect_ex((ip, 80)) == 0
+
+
+def test_a_diversion_is_requested_with_the_failover_and_counted_when_the_kernel_has_it(net):
+    """A transaction can wait for seconds behind one of kube-proxy. A stopped rules process stands in for that."""
+    with SpeakerPair(net) as pair:
+        pair.put({f"s{i}": f"198.18.64.{i}" for i in range(1, 9)})
+        pair.start("--avoid-dead-nodes", "--fast-detect=100msx5")
+        pair.until_status(lambda s: 0 < len(s["announcing"]) < 8, "a share of the IPs")
+        writer = rules_process(pair.processes["oak"].pid)
+        os.kill(writer, signal.SIGSTOP)
+        try:
+            pair.kill_elm()
+            pair.until_status(lambda s: len(s["announcing"]) == 8, "the failover")
+            assert ask(f"{net.folder}/oak.sock")["rules"]["divertedPorts"] == 0
+            pair.processes["oak"].send_signal(signal.SIGSTOP)  # it can request nothing more
+        finally:
+            os.kill(writer, signal.SIGCONT)
+        until_diverted(net)
+        pair.processes["oak"].send_signal(signal.SIGCONT)
+        pair.until_status(lambda s: s["rules"]["divertedPorts"] == 8, "the diversions")
 
 
 def test_nat_rules_ahead_of_the_proxy_still_apply(net):

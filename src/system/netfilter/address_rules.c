@@ -53,7 +53,7 @@ struct address_rules {
     struct map elements; /* HEAD and key -> struct element, owned */
     struct element *queue, **queue_end;
     struct address_entry *host;
-    size_t diverted;
+    size_t diverted; /* ports that the kernel has confirmed */
     bool has_ipvs;
     bool is_urgent; /* a diversion is in the queue, or being sent */
     bool is_slow;   /* a wait for the current transaction has timed out */
@@ -105,8 +105,7 @@ static struct element *element_ref(struct address_rules *r, const struct draft *
         memcpy(e->bytes, d->bytes, len);
         e->has_new_value = true;
     }
-    if (e->refs++ == 0 && e->bytes[0] == SET_DIVERTED)
-        r->diverted++;
+    e->refs++;
     if (!e->is_sent || e->has_new_value) {
         enqueue(r, e);
         r->is_urgent = r->is_urgent || e->bytes[0] == SET_DIVERTED;
@@ -119,11 +118,8 @@ static void entry_release(struct address_rules *r, struct address_entry *entry_t
     for (size_t i = entry_take != NULL ? entry_take->count : 0; i > 0; i--) {
         struct element *e = entry_take->elements[i - 1];
 
-        if (--e->refs > 0)
-            continue;
-        if (e->bytes[0] == SET_DIVERTED)
-            r->diverted--;
-        enqueue(r, e);
+        if (--e->refs == 0)
+            enqueue(r, e);
     }
     free(entry_take);
 }
@@ -262,6 +258,7 @@ static void on_failure(struct address_rules *r, int failure)
     const bool is_news = failure != r->failure;
 
     r->failure = failure;
+    r->diverted = 0;
     if (is_news)
         log_warn(
             r->features == ADDRESS_DIVERT ? "dead-node avoidance is not active"
@@ -315,6 +312,7 @@ static void on_ended(void *arg, int result, struct rd rest)
     struct address_rules *r = arg;
     CLEANUP(xfreep) struct address_change *changes = TAKE(r->changes);
     const int before = r->failure;
+    const bool was_diverting = r->diverted > 0;
 
     (void)rest;
     r->is_slow = false;
@@ -323,8 +321,11 @@ static void on_ended(void *arg, int result, struct rd rest)
         on_failure(r, result);
     } else if (changes != NULL) {
         r->retry_ns = RETRY_FIRST_NS;
-        for (size_t i = 0; i < r->change_count; i++)
+        for (size_t i = 0; i < r->change_count; i++) {
+            if (changes[i].set == SET_DIVERTED)
+                r->diverted = changes[i].deletes ? r->diverted - 1 : r->diverted + 1;
             note_stale_path(r, &changes[i]);
+        }
     } else if (r->failure < 0) {
         log_info("the rules for announced addresses are in effect", F_S("op", "addressRules"));
         r->failure = 0;
@@ -334,7 +335,7 @@ static void on_ended(void *arg, int result, struct rd rest)
         keep_features(r, (unsigned)result);
     }
     send_next(r);
-    if (r->failure != before && r->changed != NULL)
+    if ((r->failure != before || (r->diverted > 0) != was_diverting) && r->changed != NULL)
         r->changed(r->arg);
 }
 
@@ -531,7 +532,7 @@ const char *address_rules_diversion_obstacle(const struct address_rules *r)
 
 size_t address_rules_diverted(const struct address_rules *r)
 {
-    return r->failure == 0 ? r->diverted : 0;
+    return r->diverted;
 }
 
 struct stale_flows *address_rules_stale_flows(const struct address_rules *r)

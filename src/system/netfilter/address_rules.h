@@ -18,8 +18,10 @@ struct address_rules;
 
 struct address_rules_options {
     struct event_base *base;
-    unsigned features;          /* the address_features of the rules process */
-    void (*changed)(void *arg); /* address_rules_obstacle; not called from address_rules_new */
+    unsigned features; /* the address_features of the rules process */
+    /* The obstacle has changed, or whether any port is diverted. address_rules_new does not call
+     * it. */
+    void (*changed)(void *arg);
     void *arg;
 };
 
@@ -77,6 +79,7 @@ unsigned address_rules_features(const struct address_rules *r);
 const char *address_rules_obstacle(const struct address_rules *r);
 /* Why the table lacks the requested ADDRESS_DIVERT, but has other features; or NULL. */
 const char *address_rules_diversion_obstacle(const struct address_rules *r);
-size_t address_rules_diverted(const struct address_rules *r); /* number of ports */
+/* The number of ports whose diversion is in effect in the kernel. */
+size_t address_rules_diverted(const struct address_rules *r);
 /* Its sweeper of conntrack entries, which others may use too. NULL without ADDRESS_DIVERT. */
 struct stale_flows *address_rules_stale_flows(const struct address_rules *r);
