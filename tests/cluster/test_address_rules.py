@@ -178,9 +178,11 @@ class Site:
         node = self.plane.admin.get("Node", name)
         self.plane.admin.set_status(node, {**node["status"], "conditions": [{"type": "Ready", "status": status}]})
 
-    def kill_owner(self):
+    def kill_owner(self, ports=10):
+        """The announcement waits only 20 ms for the kernel. net/test_speaker_rules.py tests that the rules are requested by then."""
         self.set_links(OWNER, "down")
         self.speakers.until_owned(WEB, "elm")
+        until(lambda: self.diverted() == ports, PATIENCE, "the diversion of all ports")
 
 
 @pytest.fixture
@@ -264,7 +266,7 @@ def test_an_address_that_is_announced_by_bgp(site):
         site.start()
         until(lambda: set(site.pods(ip)) == set(NODES), PATIENCE, "an answer of each Pod")
         assert site.pings(ip) and site.ask(ip, 81)[0] == "ConnectionRefusedError"
-        site.kill_owner()
+        site.kill_owner(ports=12)
         assert set(site.pods(ip)) == set(OTHERS)
     finally:
         site.plane.admin.delete("Service", "routed", "default")
@@ -303,7 +305,6 @@ def test_a_node_that_reboots_is_avoided(site):
     site.start(FLAGS[1:])
     site.speakers.stop(OWNER)
     site.kill_owner()
-    until(site.diverted, PATIENCE, "the diversion")
     assert set(site.pods(WEB)) == set(OTHERS)
 
 
