@@ -7,6 +7,8 @@ import sys
 
 import pytest
 
+import suite_lists
+import suite_results
 from lab.netns import tell_crash, until
 from tree import ROOT, write
 
@@ -33,7 +35,7 @@ Timeout:            %d
     ((10, 1, 3, 2), (10, 3, 3)),
 ])
 def test_read_meson(counts, want):
-    got = run_tests.read_meson(MESON % counts, 0)
+    got = suite_results.read_meson(MESON % counts, 0)
     assert (got.passed, got.failed, got.skipped) == want
     assert got.reasons == ["2/3 unit - steellb:raw  SKIP  0.02s"]
 
@@ -48,26 +50,26 @@ def test_read_meson(counts, want):
     ("", (0, 0, 0)),
 ])
 def test_read_pytest(line, want):
-    got = run_tests.read_pytest("..s..\nSKIPPED [1] tests/net/test_a.py:3: needs root\n" + line + "\n", 0)
+    got = suite_results.read_pytest("..s..\nSKIPPED [1] tests/net/test_a.py:3: needs root\n" + line + "\n", 0)
     assert (got.passed, got.failed, got.skipped) == want
     assert got.reasons == ["SKIPPED [1] tests/net/test_a.py:3: needs root"]
 
 
 def test_the_summary_names_a_failed_unit_test():
     output = MESON % (1, 1, 1, 0) + "3/3 unit - steellb:map FAIL 0.33s exit status 1\n\nFull log written to testlog.txt\n"
-    suite = run_tests.Suite("unit", [], run_tests.read_meson)
+    suite = suite_lists.Suite("unit", [], suite_results.read_meson)
     assert run_tests.failures_of(suite, suite.read(output, 1), "", output) == ["unit: unit - steellb:map FAIL 0.33s exit status 1"]
 
 
 def test_a_skipped_build_gives_its_reason():
-    assert run_tests.read_attempt("/cache/kube\nskipped: no Go\n/cache/talosctl\n", 77).reasons == ["skipped: no Go"]
+    assert suite_results.read_attempt("/cache/kube\nskipped: no Go\n/cache/talosctl\n", 77).reasons == ["skipped: no Go"]
 
 
 def test_read_pytest_that_cannot_run():
-    got = run_tests.read_pytest("skipped: no right to make namespaces\n", 77)
+    got = suite_results.read_pytest("skipped: no right to make namespaces\n", 77)
     assert (got.passed, got.failed, got.skipped) == (0, 0, 1)
     assert got.reasons == ["skipped: no right to make namespaces"]
-    suite = run_tests.Suite("net", [], run_tests.read_pytest)
+    suite = suite_lists.Suite("net", [], suite_results.read_pytest)
     assert run_tests.judge(suite, "skipped: no\n", 77)[0].failed == 0
 
 
@@ -76,7 +78,7 @@ def test_read_pytest_that_cannot_run():
     ("Traceback\n", (0, 0)),
 ])
 def test_read_counts(output, want):
-    got = run_tests.read_counts(output, 0)
+    got = suite_results.read_counts(output, 0)
     assert (got.passed, got.failed) == want
 
 
@@ -90,7 +92,7 @@ def test_read_counts(output, want):
     ("3 passed, 0 failed", None, 1, "no answer in 300 s"),
 ])
 def test_judge(output, status, failed, word):
-    suite = run_tests.Suite("x", [], run_tests.read_counts, timeout=300)
+    suite = suite_lists.Suite("x", [], suite_results.read_counts, timeout=300)
     result, got = run_tests.judge(suite, output, status)
     assert (result.failed, got) == (failed, word)
 
@@ -102,8 +104,8 @@ def logs(tmp_path, monkeypatch):
 
 
 def suite(name, script, needs="", is_build=False, timeout=30):
-    read = run_tests.read_status if is_build else run_tests.read_counts
-    return run_tests.Suite(name, ["sh", "-c", script], read, timeout, {}, needs, is_build)
+    read = suite_results.read_status if is_build else suite_results.read_counts
+    return suite_lists.Suite(name, ["sh", "-c", script], read, timeout, {}, needs, is_build)
 
 
 def test_all_suites_are_counted(logs, capsys):
@@ -137,7 +139,7 @@ def test_a_few_failures_are_run_again(logs, monkeypatch, capsys, runs, want):
     (logs / "tests").mkdir()
     (logs / "tests" / "test_moody.py").write_text(MOODY % runs)
     monkeypatch.setattr(run_tests, "ROOT", logs)
-    total = run_tests.run_all([run_tests.pytest("net", "tests/test_moody.py", "build")])
+    total = run_tests.run_all([suite_lists.pytest("net", "tests/test_moody.py", "build")])
     assert (total.passed, total.failed) == want
     again = re.findall("passed only when it was run again: (.*)", capsys.readouterr().out)
     assert again == ([] if want[1] else ["tests/test_moody.py::test_second_time[%s]" % mood for mood in ("a - b", "c")])
@@ -163,7 +165,8 @@ def fails_once(logs, monkeypatch):
         (logs / "tests" / "test_once.py").write_text(ONCE)
         (logs / "tests" / "message").write_text(message)
         monkeypatch.setattr(run_tests, "ROOT", logs)
-        return run_tests.pytest(name, "tests/test_once.py", "build")
+        monkeypatch.setattr(suite_lists, "ROOT", logs)
+        return suite_lists.pytest(name, "tests/test_once.py", "build")
     return make
 
 
@@ -175,8 +178,8 @@ def test_a_failure_stays_a_failure(fails_once, capsys, name, message):
 
 
 def test_only_suites_with_real_peers_are_repeated():
-    assert not any(suite.has_peers for suite in run_tests.check_suites())
-    repeated = {suite.name for suite in run_tests.all_suites() + run_tests.slow_suites() if suite.has_peers}
+    assert not any(suite.has_peers for suite in suite_lists.check_suites())
+    repeated = {suite.name for suite in suite_lists.all_suites() + suite_lists.slow_suites() if suite.has_peers}
     assert {"net", "bgp-asan", "cluster-1", "gossip"} <= repeated and not {"cli-asan", "cli-cfi", "fuzz"} & repeated
 
 
@@ -205,7 +208,7 @@ def test_the_lab_tells_of_crashes(capsys, script, is_crash):
 
 def test_a_repeat_is_shown_and_counted(fails_once, monkeypatch, capsys):
     suites = [fails_once("net", "no answer from oak")]
-    monkeypatch.setitem(run_tests.LISTS, "check", lambda: suites)
+    monkeypatch.setitem(suite_lists.LISTS, "check", lambda: suites)
     monkeypatch.setattr(sys, "argv", ["run-tests", "check"])
     monkeypatch.delenv("SUMMARY_FILE", raising=False)
     assert run_tests.main() == 0
@@ -221,7 +224,7 @@ def test_a_retry_waits_for_all_other_suites(fails_once, logs):
 
 
 def test_the_release_list_counts_every_failure():
-    assert not any(one.has_peers for one in run_tests.timed_last(run_tests.release_suites(), []))
+    assert not any(one.has_peers for one in suite_lists.timed_last(suite_lists.release_suites(), []))
 
 
 def test_timed_tests_run_once_and_last_with_the_plain_build(logs, monkeypatch):
@@ -229,11 +232,12 @@ def test_timed_tests_run_once_and_last_with_the_plain_build(logs, monkeypatch):
     write(logs, {"tests/net/test_a.py": "import os, pytest\n" + "".join(
         f"@pytest.mark.{name}\ndef test_{name}" + body % name for name in ("timed", "portability", "usual"))})
     monkeypatch.setattr(run_tests, "ROOT", logs)
-    suites = [run_tests.marked("not portability", run_tests.pytest("net-" + name, "tests/net", name)) for name in ("asan", "tsan")]
-    run_tests.run_all(run_tests.timed_last(suites, []), 4)
+    monkeypatch.setattr(suite_lists, "ROOT", logs)
+    suites = [suite_lists.marked("not portability", suite_lists.pytest("net-" + name, "tests/net", name)) for name in ("asan", "tsan")]
+    run_tests.run_all(suite_lists.timed_last(suites, []), 4)
     *first, last = (logs / "order").read_text().splitlines()
     assert (sorted(first), last) == (["usual asan", "usual tsan"], "timed build")
-    assert len(run_tests.timed_last(suites, suites)) == 2
+    assert len(suite_lists.timed_last(suites, suites)) == 2
 
 
 def test_nothing_runs_on_a_broken_build(logs, monkeypatch):
@@ -278,13 +282,13 @@ def test_what_may_begin(waiting, running, want):
 
 
 def test_a_suite_may_need_the_machine_for_itself():
-    alone = run_tests.Suite("release", [], run_tests.read_pytest, is_alone=True)
+    alone = suite_lists.Suite("release", [], suite_results.read_pytest, is_alone=True)
     assert run_tests.take_next([alone], [suite("net", "")], at_once=4) is None
     assert run_tests.take_next([alone], [], at_once=4) is alone
 
 
 def test_one_idle_suite_runs_beside_the_others():
-    busy, first, second = suite("net", ""), run_tests.idle(suite("gossip", "")), run_tests.idle(suite("gossip-asan", ""))
+    busy, first, second = suite("net", ""), suite_lists.idle(suite("gossip", "")), suite_lists.idle(suite("gossip-asan", ""))
     assert run_tests.take_next([first], [busy]) is first
     assert run_tests.take_next([busy], [first]) is busy
     assert run_tests.take_next([second], [first], at_once=4) is None
@@ -331,7 +335,7 @@ def run_by(suites):
 
 
 def test_quick_and_rest_are_all_and_have_no_test_in_common():
-    quick, rest, everything = (run_by(run_tests.LISTS[name]()) for name in ("test", "rest", "all"))
+    quick, rest, everything = (run_by(suite_lists.LISTS[name]()) for name in ("test", "rest", "all"))
     assert quick and len(set(everything)) == len(everything)
     assert sorted(quick + rest) == sorted(everything)
 
@@ -339,20 +343,20 @@ def test_quick_and_rest_are_all_and_have_no_test_in_common():
 def test_every_file_of_tests_is_in_a_suite():
     """That of tests/sim is run by meson."""
     files = {str(path.relative_to(ROOT)) for path in ROOT.glob("tests/*/test_*.py") if path.parent.name != "sim"}
-    tests = run_by(run_tests.all_suites() + run_tests.slow_suites() + run_tests.release_suites() + run_tests.plugin_suites())
+    tests = run_by(suite_lists.all_suites() + suite_lists.slow_suites() + suite_lists.release_suites() + suite_lists.plugin_suites())
     assert {test.split()[-1].split("::")[0] for test in tests if "::" in test} == files
 
 
 def test_all_cluster_tests_run_with_the_sanitizers():
-    found = run_by(run_tests.rest_suites())
+    found = run_by(suite_lists.rest_suites())
     files = {test.split()[-1].split("::")[0] for test in found if "/build-asan/" in test}
-    assert set(run_tests.files_of("cluster")) <= files
+    assert set(suite_lists.files_of("cluster")) <= files
 
 
 def test_the_slow_suites_have_the_portability_tests_that_ci_leaves_out():
     marked = {str(path.relative_to(ROOT)) for path in ROOT.glob("tests/*/test_*.py")
               if path.parent.name != "tools" and "mark.portability" in path.read_text()}
-    assert marked == {word for one in run_tests.slow_suites() if "portability" in one.command for word in one.command if ".py" in word}
+    assert marked == {word for one in suite_lists.slow_suites() if "portability" in one.command for word in one.command if ".py" in word}
 
 
 MAKE = """#!/bin/sh
@@ -380,11 +384,11 @@ def test_ci_sums_up_both_parts(tmp_path, quick, rest, status, line):
 
 def test_clang_tidy_is_only_in_the_full_run():
     """With an empty cache it alone takes the two minutes that `make check` may take."""
-    assert "tidy" in {suite.name for suite in run_tests.all_suites()} - {suite.name for suite in run_tests.check_suites()}
+    assert "tidy" in {suite.name for suite in suite_lists.all_suites()} - {suite.name for suite in suite_lists.check_suites()}
 
 
 def test_what_needs_no_cluster_comes_first():
-    names = [suite.name for suite in run_tests.all_suites()]
+    names = [suite.name for suite in suite_lists.all_suites()]
     assert max(names.index(name) for name in ("unit", "cli", "net", "bgp")) < names.index("build-kube")
 
 
@@ -392,7 +396,7 @@ def test_what_needs_no_cluster_comes_first():
 def test_says_how_long_it_takes(monkeypatch, capsys, missing, said):
     monkeypatch.delenv("NO_BUILD", raising=False)
     monkeypatch.setattr(run_tests.subprocess, "run", lambda *_, **__: subprocess.CompletedProcess([], 0, missing))
-    run_tests.announce(run_tests.all_suites())
+    run_tests.announce(suite_lists.all_suites())
     out = capsys.readouterr().out
     assert re.match(r"\d+ suites, up to an hour", out) and said in out
     assert ("quarter of an hour" in out) == bool(missing)
