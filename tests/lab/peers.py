@@ -22,14 +22,17 @@ import os
 import pwd
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import textwrap
+import time
 
 from lab.netns import ENV, until
 
 PATIENCE = 60
 FRR_DAEMONS = "/usr/libexec/frr" if os.path.exists("/usr/libexec/frr/bgpd") else "/usr/lib/frr"  # Fedora, or Debian
+FRR_SETTLES = 0.15  # seconds; bgpd lists a route at once, but selects and installs the best path after a timer
 OPENBGPD = "/usr/sbin/bgpd"  # FRR's is elsewhere
 
 
@@ -267,8 +270,24 @@ class Frr(Daemon):
         """Lines of configuration, one below the other."""
         return self.vtysh("configure terminal", *lines)
 
+    def _ask(self, daemon, command):
+        """Asks one daemon as vtysh would, which takes 0.2 s of CPU time to start. An answer ends with three zeros and a status."""
+        time.sleep(FRR_SETTLES)
+        with socket.socket(socket.AF_UNIX) as s:
+            s.settimeout(PATIENCE)
+            s.connect(self.of(daemon + ".vty"))
+            for line in "enable", command:
+                s.sendall(line.encode() + b"\0")
+                answer = bytearray()
+                while answer[-4:-1] != bytes(3):
+                    chunk = s.recv(1 << 16)
+                    assert chunk, f"{daemon} closed the connection: {line}"
+                    answer += chunk
+                assert answer[-1] == 0, f"{line}: {answer[-1]}\n{answer[:-4].decode()}"
+        return answer[:-4].decode()
+
     def show(self, command):
-        text = self.vtysh(command)
+        text = self._ask("bgpd", command)
         return json.loads(text[text.index("{"):]) if "{" in text else {}
 
     def neighbor(self, who):
@@ -307,7 +326,7 @@ class Frr(Daemon):
         return self.vtysh(f"clear bgp {who}" + (" soft in" if soft_in else ""))
 
     def bfd_peers(self):
-        text = self.vtysh("show bfd peers json")
+        text = self._ask("bfdd", "show bfd peers json")
         return json.loads(text[text.index("["):]) if "[" in text else []
 
     def until_bfd(self, status="up"):
