@@ -152,6 +152,7 @@ def busy(connections):
         while not stop.is_set():
             resets.append(None)
             resets[-1] = broken(connections, 3000)
+            stop.wait(0.005)  # without a pause, this thread takes a whole processor
     thread = threading.Thread(target=talk)
     thread.start()
     try:
