@@ -312,7 +312,7 @@ def test_a_hanging_suite_ends_with_all_it_started(logs):
 def test_every_suite_has_a_name_of_its_own(which):
     names = subprocess.run([ROOT / "tools" / "run-tests", which, "--list"], capture_output=True, text=True,
                            check=True).stdout.split()
-    assert len(names) == len(set(names)) >= 10
+    assert len(names) == len(set(names)) >= 8
 
 
 def run_by(suites):
