@@ -17,9 +17,16 @@ SANITIZER = {
     "TSAN_OPTIONS": "exitcode=99",
     "ASAN_SYMBOLIZER_PATH": "/usr/bin/llvm-symbolizer",
 }
+BACKGROUND_PATIENCE = 5400  # seconds for a suite that gets only the spare CPU time
 PATIENCE = 1500  # seconds for a suite without its own timeout: a shared machine is slow at times
 # First words of the suites that wait for real peers.
 WITH_PEERS = ("net", "bgp", "gossip", "cluster", "deploy", "nodes", "image", "docs", "web", "guest")
+# Each file in these folders of tests/ is a job of its own. The files of the other folders share a costly fixture, or are short.
+BY_FILE = ("net", "bgp", "cluster", "deploy")
+# Files begin in the order of their size. These take longer than their size suggests, and come first. See build/test-logs/*.tsv.
+LONG_FILES = ("net/run_reachability", "cluster/random", "cluster/hops", "cluster/balancing", "cluster/maintenance", "cluster/answers",
+              "cluster/open_connections", "cluster/releases", "cluster/mixed", "cluster/yield", "net/giving_back", "net/adoption",
+              "net/adoption_reuse", "net/gone_pods", "net/handoff", "net/reboot", "net/run_members", "deploy/upgrade")
 
 
 @dataclasses.dataclass
@@ -31,10 +38,16 @@ class Suite:
     env: dict = dataclasses.field(default_factory=dict)
     needs: str = ""  # the build that it tests
     is_build: bool = False
-    has_peers: bool = False  # its failed tests may be run again
+    has_peers: bool = False  # it mostly waits; the other suites compute
+    may_retry: bool = False  # its failed tests may be run again
     is_alone: bool = False  # it begins when all earlier suites have ended
     is_timed: bool = False  # only other such suites run beside it
-    is_idle: bool = False  # it hardly computes, so one such suite at a time runs beside the others
+    is_background: bool = False  # it has no deadlines, so it runs with a low priority, also beside the two kinds above
+    is_part: bool = False  # it is one file of a suite, and may have none of the chosen tests
+
+
+def background(suite: Suite) -> Suite:
+    return dataclasses.replace(suite, is_background=True, timeout=BACKGROUND_PATIENCE)
 
 
 def build(name, *targets):
@@ -64,10 +77,10 @@ def on_portable():
             dataclasses.replace(cli, command=[*cli.command, "-m", "not linux"], env={"STEELLB": binary})]
 
 
-def meson(folder: str, suite: str) -> list[str]:
-    """More at once than there are processors: most of the long ones wait."""
+def meson(folder: str, suite: str, at_once: int = 8) -> list[str]:
+    """By default, more at once than there are processors: most of the long ones wait."""
     return ["meson", "test", "-C", folder, "--no-rebuild", "--print-errorlogs", "--timeout-multiplier", "10",
-            "--num-processes", "8", "--suite", suite]
+            "--num-processes", str(at_once), "--suite", suite]
 
 
 def on_build(name, folder, env=()):
@@ -78,7 +91,7 @@ def on_build(name, folder, env=()):
     return [
         Suite("unit" + tail, meson(folder, "unit"), read_meson, PATIENCE, env, folder),
         Suite("corpora" + tail, meson(folder, "fuzz"), read_meson, PATIENCE, env, folder),
-        Suite("sim" + tail, meson(folder, "sim"), read_meson, PATIENCE, env, folder),
+        background(Suite("sim" + tail, meson(folder, "sim", os.cpu_count() or 1), read_meson, env=env, needs=folder)),
         *on_program(name, folder, env),
     ]
 
@@ -91,8 +104,9 @@ def pytest(name, tests, folder, env=(), timeout=PATIENCE):
     """The environment tells the tests which programs to run."""
     env = dict(env, STEELLB=str(ROOT / folder / "src" / "steellb"),
                **{name.upper(): str(ROOT / folder / "tests" / of / name) for of, names in TOOLS.items() for name in names})
-    command = [PYTHON, "-m", "pytest", "-q", "-rsxfE", "-p", "no:cacheprovider", *tests.split()]
-    return Suite(name, command, read_pytest, timeout, env, folder, has_peers=name.split("-")[0] in WITH_PEERS)
+    command = [PYTHON, "-m", "pytest", "-q", "-rsxfE", "-p", "no:cacheprovider", "--durations=10", *tests.split()]
+    has_peers = name.split("-")[0] in WITH_PEERS
+    return Suite(name, command, read_pytest, timeout, env, folder, has_peers=has_peers, may_retry=has_peers)
 
 
 def files_of(folder):
@@ -121,24 +135,18 @@ MEASURING_CLI = "tests/cli/test_growth.py"
 WITH_OTHER_PROGRAMS = ["tests/cli/test_control_plane.py::test_talosctl_takes_the_patch",
                        "tests/cli/test_control_plane.py::test_talos_changes_one_node_at_a_time",
                        "tests/cli/test_control_plane_from.py::test_samples_of_keepalived_are_understood"]
-CLUSTER_SUITES = 6
-NET_SUITES = 4
 # These two belong to `make test-slow`. The first compiles the program once more, and the second simulates 1,000 nodes.
 INSTALLS = "tests/tools/test_packaging.py::test_installs_the_program_and_its_manual_without_cmocka"
 CROWDS = ("gossip_gossip_crowd", "heartbeat_detector")
 
 
 def programs(name: str, *modules: str) -> Suite:
-    return Suite(name, ["tools/build-cluster", *modules], read_attempt, 3600, needs=name, is_build=True)
+    return background(Suite(name, ["tools/build-cluster", *modules], read_attempt, needs=name, is_build=True))
 
 
 def waiting_for(needs: str, suite: Suite) -> Suite:
     """Builds run in their order, so the suite also waits for those before `needs`."""
     return dataclasses.replace(suite, needs=needs)
-
-
-def idle(suite: Suite) -> Suite:
-    return dataclasses.replace(suite, is_idle=True)
 
 
 def marked(expression: str, suite: Suite) -> Suite:
@@ -148,17 +156,14 @@ def marked(expression: str, suite: Suite) -> Suite:
 def cluster_suites():
     """On a real control plane. Its programs are built in a quarter of an hour, once for each state of their modules: first those
     that are quickly there (the gossip suites would wait for them, too), and what most tests need. tests/cluster runs with the
-    sanitizers. Its tests mostly wait, so they are several suites that run side by side."""
+    sanitizers."""
     def cluster(name, needs, tests, folder="build", env=()):
         return waiting_for(needs, marked("not portability", pytest(name, " ".join(tests), folder, env, timeout=2400)))
 
     quick = [path for name, paths in QUICK.items() if name.startswith("cluster-") for path in paths]
     return [programs("build-kube", "memberlist", "gateway-api", "metallb-chart", "kube", "metallb"), programs("build-cluster"),
-            *(cluster(name, "build-cluster", ["tests/" + name]) for name in ("nodes", "deploy")),
-            *(cluster("cluster-%d" % (i + 1), "build-kube", files_of("cluster")[i::CLUSTER_SUITES], "build-asan", SANITIZER)
-              for i in range(CLUSTER_SUITES)),
-            cluster("docs", "build-cluster", ["tests/docs"]),
-            idle(cluster("web", "build-kube", ["tests/web"])), cluster("image", "build-cluster", ["tests/image"]),
+            *(cluster(name, "build-cluster", ["tests/" + name]) for name in ("nodes", "docs", "image", "deploy")),
+            cluster("web", "build-kube", ["tests/web"]), cluster("cluster-asan", "build-kube", ["tests/cluster"], "build-asan", SANITIZER),
             cluster("cluster-plain", "build-kube", quick + ["--deselect=" + test for test in NOT_QUICK])]
 
 
@@ -169,11 +174,11 @@ def guest_suite():
 
 
 def check_suites():
-    checks = [Suite(name, ["tools/check-" + name], read_attempt)
+    checks = [background(Suite(name, ["tools/check-" + name], read_attempt))
               for name in ("layers", "banned", "headers", "format", "sizes", "chart", "python", "types", "shell", "workflows",
                            "page")]
     checks.append(pytest("hooks", "tests/hooks", "build"))
-    checks.append(Suite("circles", ["tools/check-circles"], read_attempt, needs="build"))
+    checks.append(background(Suite("circles", ["tools/check-circles"], read_attempt, needs="build")))
     return on_build("release", "build") + [pytest("crds", "tests/crds", "build"),
                                            pytest("tools", "tests/tools --deselect=" + INSTALLS, "build")] + checks
 
@@ -185,10 +190,8 @@ def needs_plain_build(path: str) -> bool:
 
 
 def all_suites():
-    """With an empty cache, the programs of Kubernetes take longest. So they are built early, beside the long suites that mostly wait;
-    and the suites that wait for a cluster run beside the remaining builds. Long suites come before short ones, so that all end at about the
-    same time. The unit tests come last and run alone. They keep both processors busy by themselves, and beside six other suites, those
-    with real sockets get too little CPU time for their timeouts."""
+    """The unit tests with sanitizers come last and run alone. They keep both processors busy by themselves, and beside other suites,
+    those with real sockets get too little CPU time for their timeouts."""
     unit, *others, cli = on_build("asan", "build-asan", SANITIZER)
     others.append(dataclasses.replace(cli, command=[*cli.command, "--ignore=" + MEASURING_CLI]))
     waits = "tests/net/test_run_reachability.py"  # for minutes; the simulation runs that code with the sanitizers
@@ -196,18 +199,15 @@ def all_suites():
     plain = [*filter(needs_plain_build, net)]
     single = [test for test in QUICK["net-connections"] if test.split("::")[0] not in plain]
     sanitized = [path for path in net if path not in MEASURING_NET]
-    return ([pytest("bgp", " ".join(files_of("bgp")), "build", timeout=2400), build("asan"),
-             *(marked("not portability", pytest("net-asan-%d" % (i + 1), " ".join([*sanitized[i::3], "--deselect=" + MOST_SERVICES]),
-                                                "build-asan", SANITIZER, 3000))
-               for i in range(3)),
-             pytest("net", " ".join([*plain, *single, MOST_SERVICES]), "build", timeout=2400),
-             idle(pytest("net-reachability", waits, "build"))] +
-            check_suites() + others + cluster_suites() +
-            [idle(pytest("bgp-asan", "tests/bgp/test_hostile.py tests/bgp/test_bird.py", "build-asan", SANITIZER)),
-             idle(pytest("gossip", "tests/gossip", "build")), idle(pytest("gossip-asan", "tests/gossip", "build-asan", SANITIZER))] +
-            [Suite("tidy", ["tools/check-tidy"], read_attempt, 2400, needs="build")] +
-            [build("tsan", "src/steellb"), pytest("net-tsan", " ".join(WITH_THREADS), "build-tsan", SANITIZER)] +
-            [dataclasses.replace(unit, is_alone=True)])
+    return [pytest("bgp", " ".join(files_of("bgp")), "build"), build("asan"),
+            marked("not portability", pytest("net-asan", " ".join([*sanitized, "--deselect=" + MOST_SERVICES]), "build-asan", SANITIZER)),
+            pytest("net", " ".join([*plain, *single, MOST_SERVICES, waits]), "build"),
+            *check_suites(), *cluster_suites(), *others, background(Suite("tidy", ["tools/check-tidy"], read_attempt, needs="build")),
+            pytest("bgp-asan", "tests/bgp/test_hostile.py tests/bgp/test_bird.py", "build-asan", SANITIZER),
+            waiting_for("build-kube", pytest("gossip", "tests/gossip", "build")),
+            waiting_for("build-kube", pytest("gossip-asan", "tests/gossip", "build-asan", SANITIZER)),
+            build("tsan", "src/steellb"), pytest("net-tsan", " ".join(WITH_THREADS), "build-tsan", SANITIZER),
+            dataclasses.replace(unit, is_alone=True)]
 
 
 def slow_suites() -> list[Suite]:
@@ -236,7 +236,7 @@ def slow_suites() -> list[Suite]:
             dataclasses.replace(portability("release"), timeout=9000, is_alone=True)]
 
 
-# The tests with real peers that `make test` runs, the longest first. They need only the program, the packages of the groups `suites`
+# The tests with real peers that `make test` runs. They need only the program, the packages of the groups `suites`
 # and `peers` in packages.txt, and what conda-forge has.
 QUICK = {
     "cluster-controller": ["tests/cluster/test_controller.py"],
@@ -284,18 +284,18 @@ def rest_suites():
 def release_suites() -> list[Suite]:
     """All test the files of one release, and no test is run again if it fails. tests/net runs the static program under its strict
     seccomp filter. The long suites come first."""
-    def on_release(name: str, *tests: str) -> Suite:
+    def on_release(name: str, *tests: str, has_peers: bool = True) -> Suite:
         suite = marked("not portability", pytest(name, " ".join(tests), "build", timeout=5400))
         return dataclasses.replace(suite, env=dict(suite.env, STEELLB=str(ROOT / "build-tested" / "src" / "steellb")),
-                                   needs="build-tested", has_peers=False)
+                                   needs="build-tested", has_peers=has_peers, may_retry=False)
 
     make = Suite("build-tested", ["env", "--chdir=tests", PYTHON, "-m", "lab.tested_release"], read_status, 3600,
                  {"PYTHONPATH": str(ROOT / "tools")}, "build-tested", is_build=True)
     upgrade, install = ["tests/release/test_nodes.py"], ["tests/release/test_install.py", "tests/release/test_rollout.py"]
     return [programs("build-cluster", "kube", "kubectl", "helm-4", "metallb-chart", "krew"), make, on_release("upgrade", *upgrade),
-            *(on_release("net-static-%d" % (i + 1), *files_of("net")[i::NET_SUITES]) for i in range(NET_SUITES)),
-            on_release("files", *(path for path in files_of("release") if path not in upgrade + install)),
-            on_release("install", *install), on_release("arm64", "tests/arm64"),
+            on_release("net-static", "tests/net"),
+            on_release("files", *(path for path in files_of("release") if path not in upgrade + install), has_peers=False),
+            on_release("install", *install), on_release("arm64", "tests/arm64", has_peers=False),
             dataclasses.replace(on_release("scale", "tests/scale"), is_alone=True)]
 
 
@@ -334,10 +334,33 @@ def timed_last(suites: list[Suite], done: list[Suite]) -> list[Suite]:
                 plain = marked(chosen + "timed", pytest(name, "", "build"))
                 wrapper = suite.command[:suite.command.index(PYTHON)]
                 last[name] = dataclasses.replace(plain, command=wrapper + plain.command, env=suite.env | plain.env, is_timed=True,
-                                                 has_peers=suite.has_peers)
+                                                 has_peers=suite.has_peers, may_retry=suite.may_retry)
             last[name].command.append(path)
         seen.update(paths)
     return first + list(last.values())
+
+
+def parts_of(suite: Suite) -> list[tuple[str, Suite]]:
+    """A suite for each of its files, with the path of that file. The list is empty if the files must run together."""
+    places = [word for word in suite.command if word.startswith("tests/")]
+    if not suite.has_peers or any(place.split("/")[1] not in BY_FILE for place in places):
+        return []
+    tests: dict[str, list[str]] = {}
+    for place in places:
+        for test in [place] if ".py" in place else files_of(place.split("/")[1]):
+            tests.setdefault(test.split("::")[0], []).append(test)
+    options = [word for word in suite.command if word not in places]
+    return [(path, dataclasses.replace(suite, name=suite.name + "." + pathlib.Path(path).stem.removeprefix("test_"),
+                                       command=options + chosen, is_part=True)) for path, chosen in tests.items()]
+
+
+def by_file(suites: list[Suite]) -> list[Suite]:
+    """Splits the suites into their files. Whole suites come first and then the longest files, so that all end at about the same time."""
+    long = ["tests/%s/test_%s.py" % tuple(name.split("/")) for name in LONG_FILES]
+    parts = sorted((part for suite in suites for part in parts_of(suite)),
+                   key=lambda part: (part[0] not in long, -(ROOT / part[0]).stat().st_size))
+    jobs = [suite for suite in suites if not parts_of(suite)] + [suite for _, suite in parts]
+    return sorted(jobs, key=lambda suite: (suite.is_timed, suite.is_alone))
 
 
 LISTS = {"check": check_suites, "test": quick_suites, "all": all_suites, "rest": rest_suites, "slow": slow_suites,

@@ -13,7 +13,7 @@ class Result:
     skipped: int = 0
     reasons: list = dataclasses.field(default_factory=list)  # of skips
     failures: list = dataclasses.field(default_factory=list)  # a line each
-    repeated: int = 0  # tests that were run again
+    retried: list = dataclasses.field(default_factory=list)  # a line for each test that was run again
     recovered: int = 0  # those that passed then
 
 

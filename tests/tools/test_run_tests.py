@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 import importlib.machinery
 import importlib.util
+import os
 import re
 import subprocess
 import sys
@@ -178,9 +179,9 @@ def test_a_failure_stays_a_failure(fails_once, capsys, name, message):
 
 
 def test_only_suites_with_real_peers_are_repeated():
-    assert not any(suite.has_peers for suite in suite_lists.check_suites())
-    repeated = {suite.name for suite in suite_lists.all_suites() + suite_lists.slow_suites() if suite.has_peers}
-    assert {"net", "bgp-asan", "cluster-1", "gossip"} <= repeated and not {"cli-asan", "cli-cfi", "fuzz"} & repeated
+    assert not any(suite.may_retry for suite in suite_lists.check_suites())
+    repeated = {suite.name for suite in suite_lists.all_suites() + suite_lists.slow_suites() if suite.may_retry}
+    assert {"net", "bgp-asan", "cluster-asan", "gossip"} <= repeated and not {"cli-asan", "cli-cfi", "fuzz"} & repeated
 
 
 @pytest.mark.parametrize("line, is_crash", [
@@ -206,15 +207,18 @@ def test_the_lab_tells_of_crashes(capsys, script, is_crash):
     assert bool(run_tests.CRASH.search(capsys.readouterr().out)) == is_crash
 
 
-def test_a_repeat_is_shown_and_counted(fails_once, monkeypatch, capsys):
+def test_a_repeat_is_shown_and_counted(fails_once, logs, monkeypatch, capsys):
     suites = [fails_once("net", "no answer from oak")]
     monkeypatch.setitem(suite_lists.LISTS, "check", lambda: suites)
     monkeypatch.setattr(sys, "argv", ["run-tests", "check"])
-    monkeypatch.delenv("SUMMARY_FILE", raising=False)
+    monkeypatch.setenv("SUMMARY_FILE", str(logs / "summary"))
     assert run_tests.main() == 0
     out = capsys.readouterr().out
     assert "no answer from oak" in out
     assert out.splitlines()[-2:] == ["tests that were run again: 1, of which 1 passed then", "1 passed, 0 failed"]
+    summary = (logs / "summary").read_text()
+    assert summary.startswith("retried: net: tests/test_once.py::test_once\n") and out.endswith(summary)
+    assert re.search(r"^\d+\t[\d.]+\t[\d.]+\tnet$", (logs / "check.tsv").read_text(), re.MULTILINE)
 
 
 def test_a_retry_waits_for_all_other_suites(fails_once, logs):
@@ -224,7 +228,7 @@ def test_a_retry_waits_for_all_other_suites(fails_once, logs):
 
 
 def test_the_release_list_counts_every_failure():
-    assert not any(one.has_peers for one in suite_lists.timed_last(suite_lists.release_suites(), []))
+    assert not any(one.may_retry for one in suite_lists.timed_last(suite_lists.release_suites(), []))
 
 
 def test_timed_tests_run_once_and_last_with_the_plain_build(logs, monkeypatch):
@@ -234,7 +238,7 @@ def test_timed_tests_run_once_and_last_with_the_plain_build(logs, monkeypatch):
     monkeypatch.setattr(run_tests, "ROOT", logs)
     monkeypatch.setattr(suite_lists, "ROOT", logs)
     suites = [suite_lists.marked("not portability", suite_lists.pytest("net-" + name, "tests/net", name)) for name in ("asan", "tsan")]
-    run_tests.run_all(suite_lists.timed_last(suites, []), 4)
+    run_tests.run_all(suite_lists.timed_last(suites, []))
     *first, last = (logs / "order").read_text().splitlines()
     assert (sorted(first), last) == (["usual asan", "usual tsan"], "timed build")
     assert len(suite_lists.timed_last(suites, suites)) == 2
@@ -258,40 +262,29 @@ def test_two_at_a_time(logs, tmp_path):
     """Each waits for what the other one writes."""
     a, b = tmp_path / "a", tmp_path / "b"
     wait = "touch %s; while [ ! -e %s ]; do sleep 0.01; done; echo 1 passed, 0 failed"
-    total = run_tests.run_all([suite("one", wait % (a, b)), suite("two", wait % (b, a))], 2)
+    total = run_tests.run_all([suite("one", wait % (a, b)), suite("two", wait % (b, a))])
     assert (total.passed, total.failed) == (2, 0)
 
 
-@pytest.mark.parametrize("waiting, running, want", [
-    ("build-a unit-a", "", "build-a"),
-    ("unit-a", "build-a", None),
-    ("unit-a net", "build-a", "net"),
-    ("build-b net", "build-a", "net"),
-    ("build-b", "build-a", None),
-    ("build-a build-b net", "unit-c", "build-a"),
-    ("build-a build-b net", "build-c", "net"),
-    ("net", "unit-c", None),
-    ("net build-b", "unit-c", "build-b"),
+def test_a_background_suite_has_a_low_priority(logs):
+    """Each suite is a session. Where the kernel groups processes by session, `nice` alone has no effect."""
+    script = "f=/proc/self/autogroup; while grep -qs 'nice 0' $f; do sleep 0.01; done; nice"
+    one = suite_lists.Suite("a", ["sh", "-c", script], None, timeout=20, is_background=True)
+    assert run_tests.run(one)[:2] == ("%d\n" % min(19, os.nice(0) + 10), 0)
+
+
+@pytest.mark.parametrize("text, want", [
+    ("@pytest.mark.portability\ndef test_b(): pass", (1, 0, 0)),
+    ("pytest.skip('no', allow_module_level=True)", (1, 0, 1)),
+    ("", (1, 1, 0)),
+    ("import nothing", (1, 1, 0)),
 ])
-def test_what_may_begin(waiting, running, want):
-    def named(name):
-        build = name.startswith("build-")
-        return suite(name, "", name.replace("unit-", "build-") if "-" in name else "build", build)
-    got = run_tests.take_next([named(n) for n in waiting.split()], [named(n) for n in running.split()])
-    assert (got.name if got else None) == want
-
-
-def test_a_suite_may_need_the_machine_for_itself():
-    alone = suite_lists.Suite("release", [], suite_results.read_pytest, is_alone=True)
-    assert run_tests.take_next([alone], [suite("net", "")], at_once=4) is None
-    assert run_tests.take_next([alone], [], at_once=4) is alone
-
-
-def test_one_idle_suite_runs_beside_the_others():
-    busy, first, second = suite("net", ""), suite_lists.idle(suite("gossip", "")), suite_lists.idle(suite("gossip-asan", ""))
-    assert run_tests.take_next([first], [busy]) is first
-    assert run_tests.take_next([busy], [first]) is busy
-    assert run_tests.take_next([second], [first], at_once=4) is None
+def test_a_file_may_have_none_of_the_chosen_tests(logs, monkeypatch, text, want):
+    write(logs, {"tests/net/test_a.py": "def test_a(): pass\n", "tests/net/test_b.py": f"import pytest\n{text}\n"})
+    monkeypatch.setattr(run_tests, "ROOT", logs)
+    monkeypatch.setattr(suite_lists, "ROOT", logs)
+    total = run_tests.run_all(suite_lists.by_file([suite_lists.marked("not portability", suite_lists.pytest("net", "tests/net", "build"))]))
+    assert (total.passed, total.failed, total.skipped) == want
 
 
 def is_dead(pid):
@@ -340,6 +333,20 @@ def test_quick_and_rest_are_all_and_have_no_test_in_common():
     assert sorted(quick + rest) == sorted(everything)
 
 
+@pytest.mark.parametrize("which", suite_lists.LISTS)
+def test_running_by_file_keeps_every_test(which):
+    suites = suite_lists.timed_last(suite_lists.LISTS[which](), [])
+    jobs = suite_lists.by_file(suites)
+    assert sorted(run_by(jobs)) == sorted(run_by(suites))
+    assert len({job.name for job in jobs}) == len(jobs)
+
+
+def test_the_long_files_come_first():
+    files = [job.command[-1].split("::")[0] for job in suite_lists.by_file(suite_lists.rest_suites()) if job.is_part]
+    names = [re.sub(r"tests/|test_|\.py", "", file) for file in dict.fromkeys(files)]
+    assert set(names[:len(suite_lists.LONG_FILES)]) == set(suite_lists.LONG_FILES)
+
+
 def test_every_file_of_tests_is_in_a_suite():
     """That of tests/sim is run by meson."""
     files = {str(path.relative_to(ROOT)) for path in ROOT.glob("tests/*/test_*.py") if path.parent.name != "sim"}
@@ -361,7 +368,7 @@ def test_the_slow_suites_have_the_portability_tests_that_ci_leaves_out():
 
 MAKE = """#!/bin/sh
 case $2 in test) set -- %s ;; test-rest) set -- %s ;; esac
-[ -z "$2" ] || echo "$2" >"$SUMMARY_FILE"
+[ -z "$2" ] || { echo "retried: net: 1 test"; echo "$2"; } >"$SUMMARY_FILE"
 exit $1
 """
 
@@ -379,6 +386,7 @@ def test_ci_sums_up_both_parts(tmp_path, quick, rest, status, line):
         (tmp_path / name).chmod(0o755)
     done = subprocess.run([tmp_path / ".ci" / "run"], env={"PATH": "%s:/usr/bin:/bin" % tmp_path}, capture_output=True, text=True)
     assert (done.returncode, done.stdout.splitlines()[-1]) == (status, line)
+    assert done.stdout.splitlines()[-3] == "retried: net: 1 test"
     assert re.search(r"^make test took 0 min \d+ s, the whole run 0 min \d+ s$", done.stdout, re.MULTILINE)
 
 
