@@ -553,6 +553,27 @@ static void a_refusal_from_before_the_return_of_a_speaker_holds_nothing(void **s
     assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 100);
 }
 
+static void lost_entries_cause_one_hold_and_move_nothing_else(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
+    struct relay_hello h = {.host = host('a', 'a'), .node = "a", .has_lost_entries = true};
+    const struct relay_peer *a = relay_fsm_find(&r->fsm, "a");
+
+    (void)state;
+    seconds(r, 5, NULL);
+    assert_true(relay_fsm_on_hello(&r->fsm, r->fsm.read, &h));
+    assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 1500);
+    seconds(r, 2, NULL);
+    /* Two such nodes would otherwise extend each other's hold for ever. */
+    assert_false(relay_fsm_on_hello(&r->fsm, r->fsm.read, &h));
+    assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 100);
+    assert_true(relay_peer_takes_new(&r->fsm, a) && r->order.keeps_udp[0]);
+    assert_false(relay_peer_is_settled(a, r->fsm.read));
+    h.has_lost_entries = false;
+    (void)relay_fsm_on_hello(&r->fsm, r->fsm.read, &h);
+    assert_true(relay_peer_is_settled(a, r->fsm.read));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -580,6 +601,7 @@ int main(void)
         cmocka_unit_test(resets_are_held_back_while_peers_may_be_missing),
         cmocka_unit_test(resets_are_held_back_between_the_exit_of_a_speaker_and_the_adoption),
         cmocka_unit_test(a_refusal_from_before_the_return_of_a_speaker_holds_nothing),
+        cmocka_unit_test(lost_entries_cause_one_hold_and_move_nothing_else),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -21,7 +21,7 @@ static struct lab {
     uint64_t pods_node;
     enum handoff_result placement, lookup, release;
     uint16_t source_port;
-    bool has_no_keeper;
+    bool has_no_keeper, has_lost_source;
 
     size_t lookups, releases, messages;
     struct mono release_deadline;
@@ -41,8 +41,7 @@ static enum handoff_result place(void *arg, struct handoff_flow *f, uint64_t *re
 static bool has_source(void *arg, struct ip ip)
 {
     (void)arg;
-    (void)ip;
-    return true;
+    return ip_eq(ip, ip_v4(0xc6120001)) && !lab.has_lost_source;
 }
 
 static bool is_keeper(void *arg, uint64_t peer)
@@ -572,6 +571,20 @@ static void each_tick_asks_for_the_next_one_while_a_message_is_under_way(void **
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
+static void an_entry_whose_source_is_gone_is_released_without_a_claim(void **state)
+{
+    (void)state;
+    open_one();
+    assert_true(shadow_entry_uses_source(&lab.entry, ip_v4(0xc6120001)));
+    assert_false(shadow_entry_uses_source(&lab.entry, ip_v4(0xc6120002)));
+    lab.has_lost_source = true;
+    reply(HANDOFF_KNOWN);
+    run_for(0);
+    assert_int_equal(lab.releases, 1);
+    assert_int_equal(lab.messages, 0);
+    assert_false(shadow_entry_uses_source(&lab.entry, ip_v4(0xc6120001)));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -590,6 +603,7 @@ int main(void)
         TEST(a_connection_that_cannot_be_protected_is_counted_and_not_sent),
         TEST(old_connections_leave_half_of_the_window_to_new_ones),
         TEST(an_adopted_connection_is_claimed_with_a_token_and_protected_again),
+        TEST(an_entry_whose_source_is_gone_is_released_without_a_claim),
         TEST(a_claim_that_must_wait_is_repeated_and_releases_nothing),
         TEST(nothing_is_claimed_unless_the_entry_is_liberal),
         TEST(only_connections_to_unlisted_pods_wait_for_any_peer),

@@ -232,6 +232,15 @@ static void a_peer_is_alive_once_it_has_been_back_and_passed_a_test_on_each_link
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
+static void lost_entries_count_as_a_death_while_the_peer_says_so(void **state)
+{
+    (void)state;
+    peer(1, FIR)->has_lost_entries = true;
+    assert_true(has_new_death());
+    peer(1, FIR)->has_lost_entries = false;
+    assert_int_equal(health_of_fir(), SHADOW_PEER_ALIVE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -241,6 +250,7 @@ int main(void)
         TEST(a_peer_without_the_feature_is_unsure_until_it_has_it),
         TEST(each_death_is_reported_once),
         TEST(a_shutdown_counts_as_a_death_but_a_restart_does_not),
+        TEST(lost_entries_count_as_a_death_while_the_peer_says_so),
         TEST(a_crash_counts_only_if_all_nodes_ask_that_one_last),
         TEST(a_peer_is_alive_once_it_has_been_back_and_passed_a_test_on_each_link),
     };
