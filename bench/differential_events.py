@@ -223,6 +223,8 @@ class Events:
 
     def terminate(self, _node: str) -> None:
         """The only Pod is replaced. It serves its connections while it terminates, even after its readiness probe has failed."""
+        if "migrate" in self.outcome.event:  # a connection reaches the VM's new Pod only with its client's next packet
+            self.client.check()
         site, old, node = self.site, self.vm, self._next_host()
         say(f"{old.name} terminates on {old.node}, and is replaced on {node}")
         self.vm = site.start_vm(node)
