@@ -109,7 +109,7 @@ foreach name, deps : {
   'monitor/service_sample': [monitor],
   'status/bgp_reply': [peering_bench, decide_fixture, status],
   'monitor/conflict_probes': [fake_hosts, monitor],
-  'status/control': [fake_clock, status],
+  'status/control': [fake_clock, status, declare_dependency(link_args: '-Wl,--wrap=fork')],
   'announce/drain_clock': [announce],
   'announce/shutdown': [announce_node, announce],
   'announce/proxy_health': [fake_clock, announce],

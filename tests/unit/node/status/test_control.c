@@ -15,7 +15,6 @@
 #include <event2/event_struct.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <pthread.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -332,9 +331,13 @@ static void answers_a_queue(void **state)
 
 static unsigned forks;
 
-static void on_fork(void)
+pid_t __real_fork(void);
+pid_t __wrap_fork(void);
+
+pid_t __wrap_fork(void)
 {
     forks++;
+    return __real_fork();
 }
 
 static void waits_while_held(void **state)
@@ -342,7 +345,7 @@ static void waits_while_held(void **state)
     const struct server *s = *state;
     int fds[] = {client(s), client(s)};
 
-    assert_int_equal(pthread_atfork(on_fork, NULL, NULL), 0);
+    forks = 0;
     control_hold(s->control, true);
     for (size_t i = 0; i < ARRAY_SIZE(fds); i++) {
         say(fds[i], "\n");
