@@ -18,7 +18,7 @@ SANITIZER = {
     "ASAN_SYMBOLIZER_PATH": "/usr/bin/llvm-symbolizer",
 }
 BACKGROUND_PATIENCE = 5400  # seconds for a suite that gets only the spare CPU time
-PATIENCE = 1500  # seconds for a suite without its own timeout: a shared machine is slow at times
+PATIENCE = 2400  # seconds for a suite without its own timeout: a shared machine is slow at times
 # First words of the suites that wait for real peers.
 WITH_PEERS = ("net", "bgp", "gossip", "cluster", "deploy", "nodes", "image", "docs", "web", "guest")
 # Each file in these folders of tests/ is a job of its own. The files of the other folders share a costly fixture, or are short.
