@@ -3,6 +3,7 @@
 name the part that fails."""
 import contextlib
 import json
+import os
 
 import pytest
 
@@ -62,6 +63,7 @@ def until_event(plane, name, reason, *words):
 
 def asked(net, address):
     """The speakers' probe results for the address."""
+    until(lambda: all(os.path.exists(f"{net.folder}/{name}.sock") for name in NODES), PATIENCE, "the speakers have started")
     return [a for name in NODES for a in ask(f"{net.folder}/{name}.sock")["asking"] if a["address"] == address]
 
 
