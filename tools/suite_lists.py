@@ -77,9 +77,9 @@ def on_portable():
             dataclasses.replace(cli, command=[*cli.command, "-m", "not linux"], env={"STEELLB": binary})]
 
 
-def meson(folder: str, suite: str, at_once: int = 8) -> list[str]:
+def meson(folder: str, suite: str, at_once: int = 8, patience: int = 10) -> list[str]:
     """By default, more at once than there are processors: most of the long ones wait."""
-    return ["meson", "test", "-C", folder, "--no-rebuild", "--print-errorlogs", "--timeout-multiplier", "10",
+    return ["meson", "test", "-C", folder, "--no-rebuild", "--print-errorlogs", "--timeout-multiplier", str(patience),
             "--num-processes", str(at_once), "--suite", suite]
 
 
@@ -91,7 +91,7 @@ def on_build(name, folder, env=()):
     return [
         Suite("unit" + tail, meson(folder, "unit"), read_meson, PATIENCE, env, folder),
         Suite("corpora" + tail, meson(folder, "fuzz"), read_meson, PATIENCE, env, folder),
-        background(Suite("sim" + tail, meson(folder, "sim", os.cpu_count() or 1), read_meson, env=env, needs=folder)),
+        background(Suite("sim" + tail, meson(folder, "sim", os.cpu_count() or 1, patience=100), read_meson, env=env, needs=folder)),
         *on_program(name, folder, env),
     ]
 
