@@ -164,9 +164,9 @@ void relay_fsm_on_death(struct relay_fsm *f, struct relay_peer *p, struct mono n
     relay_fsm_on_adoption(f, now);
 }
 
-/* Its connections are adopted only when gossip has lost the speaker. Routers leave it at once, and
- * whatever has killed the speaker may delete its entries next. The hold grows in steps, because
- * each one is a transaction. */
+/* Routers stop using a node as soon as its speaker is killed, but the adoption waits for gossip.
+ * A script such as k3s-killall.sh deletes the node's conntrack entries in between. We extend the
+ * hold at most twice a second, because each extension is an nftables transaction. */
 void relay_fsm_on_refusal(struct relay_fsm *f, const struct relay_peer *p, struct mono at)
 {
     if (!is_gone(p) && !p->has_left && p->gives_back && p->shadow_epoch != 0 &&

@@ -140,7 +140,8 @@ void shadow_entry_on_reply(struct shadow_entry *e, struct mono now, uint64_t pee
     }
     if (f->attempt != own.attempt)
         return;
-    /* An entry that a give-back has recreated outlives its tunnel, so it is not claimed then. */
+    /* Linux keeps an entry that a give-back has recreated, even if its tunnel is deleted. That
+     * entry cannot reach the Pod, so this node releases the connection instead of claiming it. */
     if (own.result == HANDOFF_KNOWN ||
         (f->result == HANDOFF_KNOWN && !e->hooks.has_source(e->hooks.arg, own.source.ip)))
         on_claim_reply(e, now, s, own, f->result);

@@ -165,7 +165,7 @@ static void put_tracked(struct nft_batch *b, const struct relay_table *t)
         nft_go(b, NFT_GOTO, "udp_known");
     }
 
-    /* An ICMP error is related, and must follow its connection. */
+    /* This rule omits the state "related", because a peer may need an ICMP error. */
     if_tracked_from_client(b);
     nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_BIT(IP_CT_ESTABLISHED) | NF_CT_STATE_BIT(IP_CT_NEW));
     nft_load_meta(b, NFT_KEY, NFT_META_L4PROTO);
