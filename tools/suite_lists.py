@@ -186,7 +186,8 @@ def check_suites():
 def needs_plain_build(path: str) -> bool:
     """Most tests of tests/net run only with the sanitizers. These measure memory, or need the stricter filter of the plain build."""
     text = (ROOT / path).read_text()
-    return "is_sanitizer_build" in text or "Seccomp_filters" in text or any(path in paths for paths in (MEASURING_NET, *QUICK.values()))
+    return (any(word in text for word in ("is_sanitizer_build", "Seccomp_filters", "own_filters"))
+            or any(path in paths for paths in (MEASURING_NET, *QUICK.values())))
 
 
 def all_suites():
@@ -201,7 +202,7 @@ def all_suites():
     sanitized = [path for path in net if path not in MEASURING_NET]
     return [pytest("bgp", " ".join(files_of("bgp")), "build"), build("asan"),
             marked("not portability", pytest("net-asan", " ".join([*sanitized, "--deselect=" + MOST_SERVICES]), "build-asan", SANITIZER)),
-            pytest("net", " ".join([*plain, *single, MOST_SERVICES, waits]), "build"),
+            marked("not portability", pytest("net", " ".join([*plain, *single, MOST_SERVICES, waits]), "build")),
             *check_suites(), *cluster_suites(), *others, background(Suite("tidy", ["tools/check-tidy"], read_attempt, needs="build")),
             pytest("bgp-asan", "tests/bgp/test_hostile.py tests/bgp/test_bird.py", "build-asan", SANITIZER),
             waiting_for("build-kube", pytest("gossip", "tests/gossip", "build")),
@@ -256,17 +257,18 @@ NOT_QUICK = ["tests/cluster/test_speaker.py::test_elects_as_metallb", *WITH_MANY
 
 
 def quick_suites():
-    """The tests with peers begin as soon as the program is there, and wait while the unit tests are compiled."""
+    """The tests that need only the program begin as soon as it is there, and run while the unit tests are compiled."""
     program = dataclasses.replace(build("release", "src/steellb"), name="build-program", needs="program")
     tests = dataclasses.replace(build("release", "meson-test-prereq"), name="build-tests", needs="build")
     left_out = ["--deselect=" + test for test in NOT_QUICK]
     with_peers = [dataclasses.replace(pytest(name, " ".join(paths + left_out), "build"), needs="program") for name, paths in QUICK.items()]
+    *compiled, plan, cli = on_build("release", "build")
     downloads = []
     if os.geteuid() != 0:  # the user namespace has no network, so the tests cannot download these programs themselves
         downloads = [Suite("download", ["tools/build-cluster", "etcd", "kube-1.34"], read_attempt, needs="program", is_build=True)]
         with_peers = [dataclasses.replace(suite, command=["tools/rootless", *suite.command]) for suite in with_peers]
     return [dataclasses.replace(suite, env=dict(suite.env, PREBUILT_ONLY="1"))
-            for suite in (*downloads, program, tests, *with_peers, *on_build("release", "build"))]
+            for suite in (*downloads, program, tests, *with_peers, waiting_for("program", plan), waiting_for("program", cli), *compiled)]
 
 
 def rest_suites():

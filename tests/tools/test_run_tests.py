@@ -366,6 +366,26 @@ def test_the_slow_suites_have_the_portability_tests_that_ci_leaves_out():
     assert marked == {word for one in suite_lists.slow_suites() if "portability" in one.command for word in one.command if ".py" in word}
 
 
+@pytest.mark.parametrize("which", ["test", "rest", "all"])
+def test_ci_leaves_out_the_portability_tests(which):
+    """Some of them compile an earlier release first."""
+    jobs = suite_lists.by_file(suite_lists.timed_last(suite_lists.LISTS[which](), []))
+    for job in jobs:
+        places = [ROOT / word for word in job.command if word.startswith("tests/") and "::" not in word and "pytest" in job.command]
+        files = [path for place in places if place.name != "tools" for path in (place.glob("test_*.py") if place.is_dir() else [place])]
+        if any("mark.portability" in path.read_text() for path in files):
+            assert "not portability" in job.command[len(job.command) - job.command[::-1].index("-m")], job.name
+
+
+def test_the_seccomp_filter_is_tested_without_the_calls_of_the_sanitizers():
+    assert any("/build/src/" in test and "tests/net/test_seccomp.py" in test for test in run_by(suite_lists.all_suites()))
+
+
+def test_make_test_runs_the_commands_while_it_compiles_the_unit_tests():
+    needs = {one.name: one.needs for one in suite_lists.quick_suites()}
+    assert needs["cli"] == needs["plan"] == needs["build-program"] != needs["unit"] == needs["build-tests"]
+
+
 MAKE = """#!/bin/sh
 case $2 in test) set -- %s ;; test-rest) set -- %s ;; esac
 [ -z "$2" ] || { echo "retried: net: 1 test"; echo "$2"; } >"$SUMMARY_FILE"
