@@ -29,3 +29,12 @@ def test_a_directory_that_the_user_configured_is_kept(tmp_path):
     write(tmp_path, {"tools/build": (ROOT / "tools" / "build").read_text(), "meson.build": "project('empty')\n"})
     subprocess.run(["sh", "-ec", "meson setup build --prefix=/mine; bash tools/build"], cwd=tmp_path, check=True)
     assert "/mine" in subprocess.check_output(["meson", "introspect", "--buildoptions", tmp_path / "build"], text=True)
+
+
+def test_a_setup_writes_only_into_its_folder(tmp_path):
+    """Another file would make the tree count as modified, and change the version of an image that is built at that moment."""
+    write(tmp_path, {"tools/build": (ROOT / "tools" / "build").read_text(), "meson": "#!/bin/sh\nls\n", "ninja": "#!/bin/sh\n"})
+    for name in ("tools/build", "meson", "ninja"):
+        (tmp_path / name).chmod(0o755)
+    subprocess.run([tmp_path / "tools" / "build", "tsan"], env={"PATH": "%s:/usr/bin:/bin" % tmp_path}, check=True)
+    assert (tmp_path / "build-tsan/setup.log").read_text().split() == ["build-tsan", "meson", "ninja", "tools"]
