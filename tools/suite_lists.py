@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The test suites, and the lists of them that tools/run-tests takes."""
+import ast
 import dataclasses
 import os
 import pathlib
@@ -183,11 +184,14 @@ def check_suites():
                                            pytest("tools", "tests/tools --deselect=" + INSTALLS, "build")] + checks
 
 
-def needs_plain_build(path: str) -> bool:
-    """Most tests of tests/net run only with the sanitizers. These measure memory, or need the stricter filter of the plain build."""
-    text = (ROOT / path).read_text()
-    return (any(word in text for word in ("is_sanitizer_build", "Seccomp_filters", "own_filters"))
-            or any(path in paths for paths in (MEASURING_NET, *QUICK.values())))
+def needing_plain_build(path: str) -> list[str]:
+    """Most tests of tests/net run only with the sanitizers. These measure memory, or need the stricter filter of the plain build. If a
+    helper function does, the result is the whole file."""
+    nodes = [node for node in ast.parse((ROOT / path).read_text()).body if not isinstance(node, ast.ImportFrom)
+             and any(word in ast.unparse(node) for word in ("is_sanitizer_build", "Seccomp_filters", "own_filters"))]
+    tests = [f"{path}::{node.name}" for node in nodes if isinstance(node, ast.FunctionDef) and node.name.startswith("test_")]
+    is_whole = len(tests) < len(nodes) or any(path in paths for paths in (MEASURING_NET, *QUICK.values()))
+    return [path] if is_whole else tests
 
 
 def all_suites():
@@ -197,7 +201,7 @@ def all_suites():
     others.append(dataclasses.replace(cli, command=[*cli.command, "--ignore=" + MEASURING_CLI]))
     waits = "tests/net/test_run_reachability.py"  # for minutes; the simulation runs that code with the sanitizers
     net = [path for path in files_of("net") if path != waits]
-    plain = [*filter(needs_plain_build, net)]
+    plain = [test for path in net for test in needing_plain_build(path)]
     single = [test for test in QUICK["net-connections"] if test.split("::")[0] not in plain]
     sanitized = [path for path in net if path not in MEASURING_NET]
     return [pytest("bgp", " ".join(files_of("bgp")), "build"), build("asan"),

@@ -381,6 +381,24 @@ def test_the_seccomp_filter_is_tested_without_the_calls_of_the_sanitizers():
     assert any("/build/src/" in test and "tests/net/test_seccomp.py" in test for test in run_by(suite_lists.all_suites()))
 
 
+def test_a_file_of_net_is_not_repeated_for_one_test_that_needs_the_plain_build():
+    plain = [test.split()[-1] for test in run_by(suite_lists.rest_suites()) if "/build/src/" in test]
+    assert [test for test in plain if "net/test_balancing.py" in test] == [
+        "tests/net/test_balancing.py::test_a_node_with_ipvs_does_not_balance"]
+
+
+@pytest.mark.parametrize("source, chosen", [
+    ("from lab.folder import is_sanitizer_build\ndef test_a(): is_sanitizer_build()\ndef test_b(): pass\n", ["test_x.py::test_a"]),
+    ("def filters(): return 'Seccomp_filters'\ndef test_a(): filters()\ndef test_b(): pass\n", ["test_x.py"]),
+    ("SKIP = is_sanitizer_build()\ndef test_a(): assert SKIP\n", ["test_x.py"]),
+    ("def test_a(): pass\n", []),
+])
+def test_which_tests_need_the_plain_build(tmp_path, monkeypatch, source, chosen):
+    (tmp_path / "test_x.py").write_text(source)
+    monkeypatch.setattr(suite_lists, "ROOT", tmp_path)
+    assert suite_lists.needing_plain_build("test_x.py") == chosen
+
+
 def test_make_test_runs_the_commands_while_it_compiles_the_unit_tests():
     needs = {one.name: one.needs for one in suite_lists.quick_suites()}
     assert needs["cli"] == needs["plan"] == needs["build-program"] != needs["unit"] == needs["build-tests"]
