@@ -301,6 +301,42 @@ def test_a_hanging_suite_ends_with_all_it_started(logs):
     until(lambda: is_dead(pid), 30, "its end")
 
 
+WITH_DAEMON = """import pathlib, signal, subprocess, time
+signal.signal(signal.SIGINT, signal.default_int_handler)
+daemon = subprocess.Popen(["sleep", "60"], start_new_session=True)
+try:
+    pathlib.Path("{pid}").write_text(str(daemon.pid))
+    time.sleep(60)
+finally:
+    daemon.kill()
+"""
+
+
+@pytest.mark.parametrize("is_interrupted", [True, False], ids=["Ctrl-C", "timeout"])
+def test_a_suite_can_stop_its_daemons_before_it_is_ended(logs, monkeypatch, is_interrupted):
+    """The labs start routers and speakers in sessions of their own, which a signal to the suite's process group does not reach."""
+    pid = logs / "pid"
+
+    def interrupt(*_):
+        until(lambda: pid.exists() and pid.read_text(), 30, "the daemon")
+        raise KeyboardInterrupt
+    (logs / "suite.py").write_text(WITH_DAEMON.format(pid=pid))
+    hanging = suite("a", f"exec {sys.executable} {logs}/suite.py", timeout=60 if is_interrupted else 5)
+    if is_interrupted:
+        monkeypatch.setattr(run_tests.concurrent.futures, "wait", interrupt)
+        with pytest.raises(KeyboardInterrupt):
+            run_tests.run_all([hanging])
+    else:
+        assert run_tests.run_all([hanging]).failures == ["a: no answer in 5 s"]
+    until(lambda: is_dead(int(pid.read_text())), 10, "the end of the daemon")
+
+
+def test_a_suite_that_ignores_the_interrupt_is_killed(logs, monkeypatch):
+    monkeypatch.setattr(run_tests, "GRACE", 0.1)
+    assert run_tests.run_all([suite("a", f"trap '' INT; sleep 60; touch {logs}/finished", timeout=1)]).failed == 1
+    assert not (logs / "finished").exists()
+
+
 @pytest.mark.parametrize("which", ["check", "test", "all", "rest", "slow", "release"])
 def test_every_suite_has_a_name_of_its_own(which):
     names = subprocess.run([ROOT / "tools" / "run-tests", which, "--list"], capture_output=True, text=True,
