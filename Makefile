@@ -61,6 +61,7 @@ endif
 demo:
 	@tools/deps build demo
 ifndef NO_BUILD
+	@test -x build-demo/src/steellb || echo 'Building SteelLB, which takes about a minute on two cores.'
 	@tools/build demo
 endif
 	@STEELLB="$${STEELLB:-build-demo/src/steellb}" tools/rootless demo/run

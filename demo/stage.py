@@ -44,7 +44,8 @@ def forwarding_obstacle() -> str:
         net.add_ns("probe")
         if module := missing_module(net):
             return f"this kernel lacks the module {module}. Try `sudo modprobe {module}`"
-        return str(why_forwarding_needs_root(net, "probe"))
+        reason = why_forwarding_needs_root(net, "probe")
+        return f"{reason}. Try `sudo make demo`" if reason else ""
 
 
 class Cluster(Site):
