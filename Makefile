@@ -27,7 +27,7 @@ help:
 	@echo 'make release       all files for all systems, in build/release; with REGISTRY=HOST/PATH also pushed; DOWNLOADS'
 	@echo 'make publish       attach build/release to the tag on GitHub'
 	@echo 'make check         quick tests without root: unit tests, plan cases, command line, style'
-	@echo 'make test          the main tests, with real routers and a real API server; up to ten minutes'
+	@echo 'make test          the main tests, with real routers and a real API server; up to 12 minutes'
 	@echo 'make test-all      what CI runs: also sanitizers, MetalLB, kubelets; up to an hour (root)'
 	@echo 'make test-rest     test-all without the tests of make test'
 	@echo 'make test-slow     other systems, compilers and libraries, kine, older Kubernetes and MetalLB, fuzzing, a soak (root)'
@@ -106,7 +106,7 @@ check: build-all
 	@tools/run-tests check
 
 test:
-	@echo 'make test takes up to ten minutes on two cores. It will'
+	@echo 'make test takes up to 12 minutes on two cores. It will'
 	@echo '  - check for a compiler, libraries, pytest, FRR, BIRD and tshark; as root on Debian, install what is missing'
 	@echo '  - build the program and its unit tests in build/'
 	@echo "  - fetch Kubernetes and etcd from conda-forge, 700 MB in $${XDG_CACHE_HOME:-$$HOME/.cache}"
