@@ -4,6 +4,7 @@ import ast
 import dataclasses
 import os
 import pathlib
+import re
 import time
 
 from suite_results import read_attempt, read_counts, read_meson, read_pytest, read_status
@@ -132,6 +133,8 @@ WITH_THREADS = ["tests/net/test_connection_forwarding.py::test_connections_survi
 MEASURING_NET = ["tests/net/test_run_scale.py", "tests/net/test_speaker_scale.py"]
 MOST_SERVICES = "tests/net/test_bounds.py::test_services_without_pins"
 MEASURING_CLI = "tests/cli/test_growth.py"
+# A test of tests/net that has one of these words checks more with the plain build.
+PLAIN_CHECK = re.compile("is_sanitizer_build|Seccomp_filters|own_filters")
 # These need talosctl, which is a large download, or the package of keepalived. `make test-all` runs them with the sanitizers.
 WITH_OTHER_PROGRAMS = ["tests/cli/test_control_plane.py::test_talosctl_takes_the_patch",
                        "tests/cli/test_control_plane.py::test_talos_changes_one_node_at_a_time",
@@ -185,13 +188,16 @@ def check_suites():
 
 
 def needing_plain_build(path: str) -> list[str]:
-    """Most tests of tests/net run only with the sanitizers. These measure memory, or need the stricter filter of the plain build. If a
-    helper function does, the result is the whole file."""
-    nodes = [node for node in ast.parse((ROOT / path).read_text()).body if not isinstance(node, ast.ImportFrom)
-             and any(word in ast.unparse(node) for word in ("is_sanitizer_build", "Seccomp_filters", "own_filters"))]
+    """The tests of a file that also run with the plain build, because they measure memory or need its stricter seccomp filter.
+    If a helper function has such a check, the result is the whole file. Other tests of tests/net run only with the sanitizers."""
+    if any(path in paths for paths in (MEASURING_NET, *QUICK.values())):
+        return [path]
+    text = (ROOT / path).read_text()
+    if not PLAIN_CHECK.search(text):  # parsing all files would take a second
+        return []
+    nodes = [node for node in ast.parse(text).body if not isinstance(node, ast.ImportFrom) and PLAIN_CHECK.search(ast.unparse(node))]
     tests = [f"{path}::{node.name}" for node in nodes if isinstance(node, ast.FunctionDef) and node.name.startswith("test_")]
-    is_whole = len(tests) < len(nodes) or any(path in paths for paths in (MEASURING_NET, *QUICK.values()))
-    return [path] if is_whole else tests
+    return tests if len(tests) == len(nodes) else [path]
 
 
 def all_suites():
