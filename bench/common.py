@@ -1,19 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Shared code of the benchmarks: a node with one veth pair, a folder with N Services, the two load balancers that announce them, frame
+"""Shared code of the benchmarks: a node with one veth pair, a folder with N Services, a `steellb run` that announces them, frame
 capture at the other end of the link, and process statistics from /proc.
 
-    with common.open_net("keepalived") as net:
+    with common.open_net() as net:
         node = common.Node(net, "ours")
-        steellb = common.Steellb(net, node, a.steellb, common.addresses(100))
+        steellb = common.Steellb(net, node, a.steellb, ["198.18.1.1"])
         steellb.start()
-        node.wait_announced(common.addresses(100))
+        node.wait_announced(["198.18.1.1"])
 """
 import argparse
 import contextlib
 import os
 import pathlib
 import shutil
-import signal
 import socket
 import statistics
 import struct
@@ -32,8 +31,7 @@ SKIPPED = 77  # exit status, as meson and automake have it
 ETH_P_ARP = 0x0806
 SO_TIMESTAMPNS = 35
 ARP_LEN = 42  # Ethernet and ARP headers
-BURST_S = 6  # both send an address more than once after a change: 5 s, and a round
-ADVERTISED = 20  # more addresses than that do not fit one VRRP advertisement (keepalived.conf(5))
+BURST_S = 6  # a speaker announces an address more than once after a change: 5 s, and a round
 
 CLUSTER = """\
 apiVersion: v1
@@ -56,7 +54,7 @@ apiVersion: v1
 kind: Service
 metadata: {name: %(name)s, namespace: bench}
 spec:
-  type: %(type)s
+  type: LoadBalancer
   clusterIP: 10.96.0.1
   clusterIPs: [10.96.0.1]
   loadBalancerIP: %(address)s
@@ -74,23 +72,6 @@ endpoints:
 ports: [{name: http, port: 8080, protocol: TCP}]
 """
 
-KEEPALIVED = """\
-global_defs {
-    vrrp_version 2
-}
-vrrp_instance bench {
-    state MASTER
-    interface eth0
-    virtual_router_id 51
-    priority 200
-    advert_int 1
-    virtual_ipaddress {
-%s    }
-    virtual_ipaddress_excluded {
-%s    }
-}
-"""
-
 
 def parser(doc):
     ap = argparse.ArgumentParser(description=doc, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -106,10 +87,6 @@ def open_net(*programs):
         print("skipped: " + reason)
         sys.exit(SKIPPED)
     return netns.Net()
-
-
-def addresses(count):
-    return ["198.18.1.%d" % (i + 1) for i in range(count)]
 
 
 def write(path, text):
@@ -157,13 +134,6 @@ class Node:
             if len(frame) >= ARP_LEN and frame[28:32] == frame[38:42]:
                 return at, socket.inet_ntoa(frame[28:32])
 
-    def wait_first(self, address, timeout=5):
-        """When the first gratuitous frame for the address came."""
-        while True:
-            at, seen = self.gratuitous(timeout)
-            if seen == address:
-                return at
-
     def wait_announced(self, wanted, timeout=10):
         missing = set(wanted)
         while missing:
@@ -179,7 +149,7 @@ class Node:
             pass
 
 
-# --- announcers ---
+# --- the announcer ---
 
 class Steellb:
     """`steellb run` on a folder with one file for each address."""
@@ -190,11 +160,8 @@ class Steellb:
         os.mkdir(self.folder)
         write(os.path.join(self.folder, "cluster.yaml"), CLUSTER)
         for i, address in enumerate(announced):
-            self.edit("web-%03d" % i, address)
-
-    def edit(self, name, address, kind="LoadBalancer"):
-        text = SERVICE % {"name": name, "address": address, "type": kind}
-        return write(os.path.join(self.folder, name + ".yaml"), text)
+            name = "web-%03d" % i
+            write(os.path.join(self.folder, name + ".yaml"), SERVICE % {"name": name, "address": address})
 
     def start(self):
         with open(os.path.join(self.net.folder, self.node.name + ".log"), "wb") as log:
@@ -204,52 +171,6 @@ class Steellb:
 
     def pids(self):
         return [self.process.pid]
-
-    def add(self, address):
-        """Announces one address more. Returns the time before the change, in ns since 1970."""
-        return self.edit("edited", address)
-
-    def remove(self, address):
-        return self.edit("edited", address, "ClusterIP")
-
-
-class Keepalived:
-    """keepalived as VRRP master of the same addresses; those that do not fit its advertisement are excluded from it."""
-
-    def __init__(self, net, node, announced):
-        self.net, self.node, self.announced = net, node, announced
-        self.path = os.path.join(net.folder, node.name + ".conf")
-        self.write([])
-
-    def write(self, more):
-        def lines(some):
-            return "".join("        %s/32\n" % address for address in some)
-
-        inside = self.announced[:ADVERTISED - len(more)]
-        return write(self.path, KEEPALIVED % (lines(inside + more), lines(self.announced[len(inside):])))
-
-    def start(self):
-        with open(os.path.join(self.net.folder, self.node.name + ".log"), "wb") as log:
-            self.process = self.net.popen(
-                self.node.name, "keepalived", "--vrrp", "--dont-fork", "--log-console", "--use-file", self.path,
-                "--pid", self.path + ".pid", "--vrrp_pid", self.path + ".vrrp.pid", stdout=log, stderr=log)
-
-    def pids(self):
-        """The parent, which watches, and its children, which work."""
-        pid = self.process.pid
-        with open("/proc/%d/task/%d/children" % (pid, pid), encoding="ascii") as f:
-            return [pid] + [int(child) for child in f.read().split()]
-
-    def add(self, address):
-        """Like Steellb.add(), with a new configuration and SIGHUP."""
-        before = self.write([address])
-        self.process.send_signal(signal.SIGHUP)
-        return before
-
-    def remove(self, _address):
-        before = self.write([])
-        self.process.send_signal(signal.SIGHUP)
-        return before
 
 
 # --- /proc ---
@@ -276,10 +197,6 @@ def memory(pids):
 
 def _tasks(pids):
     return [(pid, task) for pid in pids for task in os.listdir("/proc/%d/task" % pid)]
-
-
-def threads(pids):
-    return len(_tasks(pids))
 
 
 def switches(pids, kind=""):
