@@ -4,18 +4,15 @@
 A mock stands in for the API server. Routes and NAT rules stand in for kube-proxy.
 """
 import pathlib
+import shutil
 import socket
 import struct
 import subprocess
-from typing import Any
 
 from lab import netns
-from lab.folder import NODES, binary, endpoints, service
+from lab.folder import NODES, binary
 from lab.forwarding import Site, why_forwarding_needs_root
-
-IP = "198.18.64.1"
-PORT = 80
-POD_NODE = "fir"  # the election gives the IP to another node
+from manifests import IP, POD_NODE, PORT, workload
 
 # A rule that needs the module. The speakers' tables use the same expressions.
 MODULES = {"nf_tables": "chain c { }",
@@ -38,14 +35,18 @@ def missing_module(net: netns.Net) -> str:
     return "nf_conntrack_netlink" if kind == 2 and error != 0 else ""
 
 
-def forwarding_obstacle() -> str:
-    """Why connection forwarding cannot work here, or an empty string."""
+def forwarding_obstacle(is_root: bool) -> str:
+    """Why connection forwarding cannot work here, or an empty string. `is_root` describes the user who started the demo."""
+    if not shutil.which("nft", path=netns.ENV["PATH"]):
+        return "it needs the command nft. Install nftables"
     with netns.Net() as net:
         net.add_ns("probe")
         if module := missing_module(net):
-            return f"this kernel lacks the module {module}. Try `sudo modprobe {module}`"
-        reason = why_forwarding_needs_root(net, "probe")
-        return f"{reason}. Try `sudo make demo`" if reason else ""
+            return f"this kernel lacks the module {module}. Try `{'' if is_root else 'sudo '}modprobe {module}` on the host"
+        if not why_forwarding_needs_root(net, "probe"):
+            return ""
+    remedy = "If this is a container, start it as the host's root with --privileged" if is_root else "Try `sudo make demo`"
+    return f"this kernel lets no rule change a packet in a user namespace.\n   {remedy}"
 
 
 class Cluster(Site):
@@ -77,18 +78,8 @@ class Cluster(Site):
             self.net.run("pod-" + name, "ip", "address", "add", IP, "dev", "eth0")
 
     def put_service(self, is_ready: bool, publishes: bool = False) -> None:
-        """Also writes the Pod, and the EndpointSlice as Kubernetes would."""
-        labels, pod, ip = {"app": self.name}, self.name + "-0", self.pods[POD_NODE][0]
-        made = service(self.name, ports=[{"port": PORT, "protocol": "TCP"}], selector=labels, publishNotReadyAddresses=publishes)
-        container = {"name": self.name, "readinessProbe": {"exec": {"command": ["pg_isready"]}}}
-        self.api.put("pods", {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": pod, "namespace": "default", "labels": labels},
-                              "spec": {"nodeName": POD_NODE, "containers": [container]},
-                              "status": {"phase": "Running", "podIP": ip, "conditions": [{"type": "Ready", "status": str(is_ready)}],
-                                         "containerStatuses": [{"name": self.name, "ready": is_ready, "state": {"running": {}}}]}})
-        self.api.put("services", {**made, "status": {"loadBalancer": {"ingress": [{"ip": IP}]}}})
-        listed: dict[str, Any] = endpoints(self.name, [POD_NODE], ready=is_ready or publishes, serving=is_ready)
-        listed["endpoints"][0].update(addresses=[ip], targetRef={"kind": "Pod", "namespace": "default", "name": pod})
-        self.api.put("endpointslices", {**listed, "ports": [{"port": PORT, "protocol": "TCP"}]})
+        for resource, made in workload(self.name, self.pods[POD_NODE][0], is_ready, publishes).items():
+            self.api.put(resource, made)
 
     def start_speakers(self, *flags: str) -> None:
         self.start(flags=("--log-level=none", "--ml-secret-key-path", self.net.folder, *flags))
