@@ -12,11 +12,12 @@ import os
 import pathlib
 import selectors
 import socket
+import sys
 import time
 
 import common
 
-from lab import lan, objects, roles
+from lab import lan, netns, objects, roles, runtime
 from lab.balanced import FLAGS, Balanced, abort, example
 from lab.cluster import ControlPlane
 from lab.folder import PATIENCE
@@ -100,7 +101,10 @@ def main() -> None:
     ap.add_argument("--mbit", type=int, default=10)
     ap.add_argument("--seconds", type=float, default=10)
     args = ap.parse_args()
-    os.environ["STEELLB"] = args.steellb
+    os.environ.update(STEELLB=args.steellb, OPTIMIZED_PEERS="")  # the links set the rate, so the builds of the tests are enough
+    if reason := netns.missing() or runtime.fetch(["kube", "metallb"]):
+        print(f"skipped: {reason}")
+        sys.exit(common.SKIPPED)
     for count in map(int, args.nodes.split(",")):
         with common.open_net("nft", "tc") as net, Balanced(net, [f"n{i}" for i in range(count)]) as site:
             for name in site.names:

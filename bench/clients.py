@@ -30,7 +30,7 @@ from clients_cluster import Cluster
 from clients_events import EVENTS, GROUPS
 from clients_meter import Meter, say
 from clients_network import BRIDGE, Layout
-from clients_results import Result, table, totals
+from clients_results import Result, failovers, table, totals
 from lab import runtime
 from lab.client import ApiError
 from lab.folder import NODES
@@ -154,7 +154,7 @@ def main() -> int:
                     if step := play(layout, steps, images, options, results):
                         failed.append(step)
     finally:
-        print(table(results), totals(results), sep="\n\n")
+        print(*filter(None, (table(results), totals(results), failovers(results, options.rate))), sep="\n\n")
     for step in failed:
         print(f"\nThe event {step.event} could not be completed with {step.product}.")
     has_loss = any(result.counts.lost for result in results)

@@ -13,6 +13,7 @@ from clients_cluster import Cluster, container, is_running, service_name, wait
 from clients_meter import Meter, say
 from clients_network import BRIDGE, DISCARD_PORT, Layout
 from clients_products import OUR_IMAGE, TITLES
+from clients_results import DEATH
 from lab import cgroups, earlier, kubelets
 from lab.netns import until
 from lab.objects import NAMESPACE, pool
@@ -175,7 +176,7 @@ def in_turn(cluster: Cluster, meter: Meter, node: str) -> None:
 
 
 def death(cluster: Cluster, meter: Meter, node: str) -> None:
-    with contextlib.ExitStack() as fault, meter.measure("a node dies with one of the Pods", node, wait_s=PROTECTED_S):
+    with contextlib.ExitStack() as fault, meter.measure(DEATH, node, wait_s=PROTECTED_S):
         fault.enter_context(cluster.network.silenced(node))
         wait(lambda: not all(map(is_running, cluster.pods())), "Kubernetes notices the failure")
         time.sleep(SPREAD_S)

@@ -6,6 +6,7 @@ from clients_products import TITLES
 from clients_traffic import Counts
 
 COLUMNS = ("Layer 2, Cluster", "Layer 2, Local", "BGP, Cluster", "BGP, Local")
+DEATH = "a node dies with one of the Pods"
 
 
 @dataclasses.dataclass
@@ -49,6 +50,22 @@ def totals(results: list[Result]) -> str:
         sums = [f"{sum(getattr(c, field) for c in counts):,}" for field in ("opened", "stopped", "broken", "hung")]
         rows.append(f"| {' | '.join([*key, *sums])} | {max(max(c.longest_pause, c.longest_hang) for c in counts):.1f} s |")
     return _markdown(("event", "product", "mode", "open", "ended with their Pod", "broken", "hung", "longest pause"), rows)
+
+
+def failovers(results: list[Result], rate: int) -> str:
+    """The worst round of a node's death in Layer 2 mode, or an empty text. `rate` is the number of new connections per second.
+
+    The IP with the policy Local loses traffic only until it has moved. What the one with the policy Cluster loses beyond that went to the
+    dead Pod. Less than a second has too few connections for a share."""
+    rows = []
+    for product in dict.fromkeys(result.product for result in results if result.event == DEATH):
+        cluster, local = ([r.counts for r in results if (r.event, r.product, r.column) == (DEATH, product, c)] for c in COLUMNS[:2])
+        shares = [max(0, late.lost - moved.lost) / (rate * seconds) for late, moved in zip(cluster, local, strict=True)
+                  if (seconds := (late.last_loss or 0) - moved.gap) >= 1]
+        share = f"{max(shares):.0%}" if shares else "-"
+        rows.append(f"| {TITLES[product]} | {max(c.gap for c in local):.2f} s | {max(c.last_loss or 0 for c in cluster):.2f} s | {share} |")
+    head = ("after a node dies", "its Layer 2 IP responds", "all new connections succeed, with the policy Cluster", "lost in between")
+    return _markdown(head, rows) if rows else ""
 
 
 def table(results: list[Result]) -> str:

@@ -86,7 +86,7 @@ def measure(command):
 
 def main():
     ap = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    ap.add_argument("--steellb", default="build/src/steellb")
+    ap.add_argument("--steellb", default=os.environ.get("STEELLB", "build/src/steellb"))
     ap.add_argument("--services", type=int, default=10000)
     ap.add_argument("--nodes", type=int, default=50)
     ap.add_argument("--pools", type=int, default=100)

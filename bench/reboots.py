@@ -23,7 +23,7 @@ import clients_products
 import common
 from clients import names_from, positive
 from clients_meter import say
-from lab import images, runtime
+from lab import images, netns, runtime
 from lab.client import ApiError
 from lab.kubelets import CLIENT
 from lab.netns import until
@@ -144,7 +144,8 @@ def main() -> int:
     ap.add_argument("--image", type=pathlib.Path, help="an archive from `make image`; the program of --steellb replaces its own")
     options = ap.parse_args()
     os.environ.update(STEELLB=options.steellb, OPTIMIZED_PEERS="")
-    if reason := runtime.missing() or runtime.fetch(["kube", "kubectl", *["metallb", "metallb-chart"] * ("metallb" in options.products)]):
+    modules = ["kube", "kubectl", *["metallb", "metallb-chart"] * ("metallb" in options.products)]
+    if reason := runtime.missing() or netns.missing(("systemd-nspawn", "mmdebstrap", "arping")) or runtime.fetch(modules):
         print(f"skipped: {reason}")
         return common.SKIPPED
     results = {name: measure(name, options) for name in options.products}
