@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Control groups below which the kubelets make those of their Pods, in version 1 or 2."""
 import contextlib
+import errno
 import fnmatch
 import os
 import pathlib
@@ -9,6 +10,7 @@ from lab import netns
 
 TOP = pathlib.Path("/sys/fs/cgroup")
 CONTROLLERS = ("cpu", "cpuset", "memory", "pids")
+OPTIONAL = ("hugetlb",)  # in version 2, a kubelet exits if the machine has one of these and its cgroupRoot does not
 PATIENCE = 10
 
 
@@ -35,6 +37,8 @@ def missing():
     try:
         make(probe + "/node")
     except OSError as error:
+        if error.errno == errno.EBUSY:  # cgroups(7): the "no internal processes" rule exempts only the machine's own root
+            return "the root cgroup of this container has processes, so it cannot delegate controllers; start it with --cgroupns=host"
         return f"cannot make a cgroup: {error}"
     finally:
         remove(probe)
@@ -46,12 +50,20 @@ def make(name):
         group = top
         for part in name.split("/"):
             if top == TOP:
-                (group / "cgroup.subtree_control").write_text(" ".join("+" + c for c in CONTROLLERS))
+                _delegate(group)
             parent, group = group, group / part
             group.mkdir(exist_ok=True)
             if top.name == "cpuset":  # cgroup v1: no process can join while these are empty
                 for file in ("cpuset.cpus", "cpuset.mems"):
                     (group / file).write_text((parent / file).read_text())
+
+
+def _delegate(group):
+    """Enables the controllers for the children of a group. One write enables all or none: `cpu` alone would succeed in a group that has
+    processes, and make it the root of a threaded subtree."""
+    available = (group / "cgroup.controllers").read_text().split()
+    wanted = [*CONTROLLERS, *(name for name in OPTIONAL if name in available)]
+    (group / "cgroup.subtree_control").write_text(" ".join("+" + name for name in wanted))
 
 
 def processes(name, below):
