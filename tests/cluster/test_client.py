@@ -20,11 +20,10 @@ from lab.netns import until
 from lab.probe import ConnectProxy, Probe, Relay, SocksProxy, TlsConnectProxy, TlsRelay, until_stats
 from lab.programs import folder_of
 
-pytestmark = pytest.mark.skipif("KUBE_PROBE" not in os.environ, reason="KUBE_PROBE is not set")
-
 EACCES, ECONNREFUSED, ECONNRESET, ETIMEDOUT = -13, -111, -104, -110
 NAMESPACES = "/api/v1/namespaces"
-WATCH = NAMESPACES + "?watch=1&timeoutSeconds=600"
+# Without a version, the API server ends a watch of a quiet kind after 3 s if its etcd is older than 3.4.31.
+WATCH = NAMESPACES + "?watch=1&resourceVersion=0&timeoutSeconds=600"
 MIB = 1 << 20
 
 
@@ -342,7 +341,7 @@ def test_server_that_hangs(plane, tmp_path):
 def test_quiet_connection_lives(plane, tmp_path):
     """Only the replies to PING keep this idle watch alive."""
     with Probe(tmp_path, plane.kubeconfig("admin"), "--ping", "0.2", "5") as p:
-        watch = p.watch("/api/v1/namespaces/kube-public/secrets?watch=1&timeoutSeconds=3")
+        watch = p.watch("/api/v1/namespaces/kube-public/secrets?watch=1&resourceVersion=0&timeoutSeconds=3")
         assert p.until("end", watch) == "0 -"
         assert p.stats()["ping_timeouts"] == 0
 

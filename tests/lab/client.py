@@ -227,7 +227,8 @@ class Client:
 
     def watch(self, kind, namespace=None, api=None, version=None, **query):
         """Watches from a resourceVersion; without one, existing objects come first as ADDED events."""
-        query = dict(query, watch="true", **({"resourceVersion": version} if version else {}))
+        # "0" starts at the API server's cache. With an etcd before 3.4.31, a watch for the latest version of a quiet kind times out.
+        query = dict(query, watch="true", resourceVersion=version or "0")
         return Watch(self, self.path(kind, namespace, None, api, None, query))
 
 
