@@ -2,7 +2,7 @@
 #
 # Entry points. The work is done by meson and by the scripts in tools/, which can also be run directly.
 
-.PHONY: help deps build build-all demo install image cli deb release publish check test test-all test-rest test-slow test-release test-plugins test-command coverage fuzz soak bench clean
+.PHONY: help deps build build-all demo install image cli deb release publish check test test-all test-rest test-ci test-slow test-release test-plugins test-command coverage fuzz soak bench clean
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
@@ -27,9 +27,10 @@ help:
 	@echo 'make release       all files for all systems, in build/release; with REGISTRY=HOST/PATH also pushed; DOWNLOADS'
 	@echo 'make publish       attach build/release to the tag on GitHub'
 	@echo 'make check         quick tests without root: unit tests, plan cases, command line, style'
-	@echo 'make test          the main tests, with real routers and a real API server; up to 12 minutes'
-	@echo 'make test-all      what CI runs: also sanitizers, MetalLB, kubelets; up to an hour (root)'
-	@echo 'make test-rest     test-all without the tests of make test'
+	@echo 'make test          the main tests, with real routers and a real API server; about five minutes'
+	@echo 'make test-all      also sanitizers, linters, MetalLB, Helm and kubelets; about an hour (root)'
+	@echo 'make test-rest     test-all without the suites of make test'
+	@echo 'make test-ci       what .ci/run adds to make test (root)'
 	@echo 'make test-slow     other systems, compilers and libraries, kine, older Kubernetes and MetalLB, fuzzing, a soak (root)'
 	@echo 'make test-release  makes a release of the last commit, and tests its files: installation, upgrade, scale, arm64 (root)'
 	@echo 'make test-plugins  the chart on real kubelets with flannel and with Cilium, which it compiles once (root)'
@@ -37,10 +38,10 @@ help:
 	@echo 'make coverage      the lines that no test reaches; SUITES="net bgp gossip cluster" counts those, too (root)'
 	@echo 'make fuzz          each fuzz target for FUZZ_SECONDS (10)'
 	@echo 'make soak          the simulation for SOAK_SECONDS (60) or SOAK_COUNT histories; SOAK_JOBS, SOAK_SEED'
-	@echo 'make bench         measure'
+	@echo 'make bench         reproduce the figures of the README; about 75 minutes (root)'
 	@echo 'make clean         remove all build folders'
 	@echo 'CONTAINER_TOOL=docker or podman builds install, image and cli in a container. That is the default without apt.'
-	@echo 'NO_BUILD=1 uses what is built.'
+	@echo 'NO_BUILD=1 uses what is built. SUITES="NAME..." runs only some suites of a test target.'
 
 deps:
 	@tools/deps
@@ -59,12 +60,12 @@ ifndef NO_BUILD
 endif
 
 demo:
-	@tools/deps build demo
+	@tools/deps build demo || true
 ifndef NO_BUILD
 	@test -x build-demo/src/steellb || echo 'Building SteelLB, which takes about a minute on two cores.'
 	@tools/build demo
 endif
-	@STEELLB="$${STEELLB:-build-demo/src/steellb}" tools/rootless demo/run
+	@STEELLB="$${STEELLB:-build-demo/src/steellb}" demo/run
 
 # Variables of the command line are in the environment, too, where the shell takes them as they are.
 install:
@@ -102,33 +103,32 @@ ifndef NO_BUILD
 endif
 	@tools/$@ $(ARCH)
 
-check: build-all
-	@tools/run-tests check
+check:
+	@$(TRY_DEPS)
+	@tools/run-tests check $(SUITES)
 
+# Without a package, the tests that need it are listed as not run.
 test:
-	@echo 'make test takes up to 12 minutes on two cores. It will'
-	@echo '  - check for a compiler, libraries, pytest, FRR, BIRD and tshark; as root on Debian, install what is missing'
-	@echo '  - build the program and its unit tests in build/'
-	@echo "  - fetch Kubernetes and etcd from conda-forge, 700 MB in $${XDG_CACHE_HOME:-$$HOME/.cache}"
-	@echo '  - run the unit tests, the plan cases, the simulation and the tests of the command line'
-	@echo '  - test Layer 2, BGP, BFD and the survival of connections in network namespaces'
-	@echo '  - test the controller and the speakers on a real API server'
-	@echo 'Without root, the network tests run in a user namespace, and tests that need root are listed as skipped.'
-	@echo 'The output of each suite is kept in build/test-logs. make test-all runs what CI runs.'
-	@tools/deps build suites peers
-	@tools/run-tests test
+	@echo 'make test takes about five minutes on two cores. It builds SteelLB in build-demo, and keeps its logs in build/test-logs.'
+	@echo "It downloads Kubernetes and etcd from conda-forge, which take 700 MB in $${XDG_CACHE_HOME:-$$HOME/.cache}."
+	@tools/deps build quick || true
+	@tools/run-tests test $(SUITES)
 
-# test-rest is test-all without the tests of `make test`.
-test-all test-rest: deps build-all
-	@tools/run-tests $(@:test-%=%)
+# test-rest is test-all without the suites of `make test`. test-ci is the part of test-rest that .ci/run runs.
+test-all test-rest: deps
+	@tools/run-tests $(@:test-%=%) $(SUITES)
 
-test-slow: deps build-all
+test-ci:
+	@tools/deps build suites peers check image sanitizers test
+	@tools/run-tests ci $(SUITES)
+
+test-slow: deps
 	@tools/deps install amd64 arm64 armv7 emulator guest portable slow release
-	@tools/run-tests slow
+	@tools/run-tests slow $(SUITES)
 
-test-release: deps build-all
+test-release: deps
 	@tools/deps install amd64 arm64 armv7 emulator guest portable release
-	@tools/run-tests release
+	@tools/run-tests release $(SUITES)
 
 test-plugins:
 	@tools/deps build suites peers image guest plugins
@@ -157,6 +157,7 @@ endif
 		--count $(or $(SOAK_COUNT),0) --seconds $(or $(SOAK_SECONDS),$(if $(SOAK_COUNT),0,60))
 
 bench: build-all
+	@tools/deps demo suites peers image bench || true
 	@bench/run
 
 clean:

@@ -15,6 +15,7 @@ from source import CACHE, Cannot
 
 RATTLER = "py-rattler==0.25.0"  # the last release for Python 3.9, which `make install` supports
 CHANNEL = "conda-forge"
+INDEX_SECONDS = 120  # a firewall may drop the packets, and the library has no timeout
 
 
 def place_of(package: str) -> pathlib.Path:
@@ -36,7 +37,7 @@ def install(package: str) -> pathlib.Path:
                 try:
                     asyncio.run(_fetch(part, package))
                 except Exception as reason:  # the library's exceptions have no common base class
-                    raise Cannot("%s cannot be had from %s: %s" % (package, CHANNEL, str(reason).split("\n")[0])) from reason
+                    raise Cannot("%s cannot be had from %s: %s" % (package, CHANNEL, str(reason).split("\n")[0] or "no answer")) from reason
                 part.rename(folder)
     return folder
 
@@ -45,5 +46,5 @@ async def _fetch(folder: pathlib.Path, package: str) -> None:
     sys.path.append(str(pypi.install(RATTLER)))
     rattler = importlib.import_module("rattler")
     machine = [part.into_generic() for part in rattler.VirtualPackage.detect()]  # its kernel and C library
-    found = await rattler.solve([CHANNEL], [package], virtual_packages=machine)
+    found = await asyncio.wait_for(rattler.solve([CHANNEL], [package], virtual_packages=machine), INDEX_SECONDS)
     await rattler.install(found, folder, show_progress=False)

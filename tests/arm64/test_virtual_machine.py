@@ -17,6 +17,8 @@ from lab.netns import mac_bytes, until
 from lab.switched import QUIET, STEP, V4, V6, batch, namespaces, objects
 from source import Cannot
 
+pytestmark = pytest.mark.release
+
 MAC = "02:00:00:00:00:01"
 OPTIONS = ("--peers=192.0.2.1,192.0.2.2", "--fast-detect=1000msx5", "--probe-interval=0")
 BOOT_PATIENCE = 300

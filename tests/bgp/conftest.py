@@ -1,16 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Exit code 77, which run-tests counts as "skipped", when namespaces are unavailable."""
-
+"""Tests with real routers in network namespaces."""
 import pytest
 
-from lab import netns
+from lab import netns, tiers
 
 
-def pytest_sessionstart():
-    reason = netns.missing()
-    if reason:
-        print(f"skipped: {reason}")
-        pytest.exit(reason, returncode=77)
+def pytest_itemcollected(item):
+    tiers.default(item, pytest.mark.ci)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def bgp_prerequisites():
+    if reason := netns.missing():
+        pytest.skip(reason)
 
 
 @pytest.fixture

@@ -47,7 +47,7 @@ def until_calm(router, s):
 
 def skip_if_bgp_waits():
     if Frr.release() >= (10, 0):
-        pytest.skip("this release of FRR does without BGP while BFD is down")
+        pytest.skip("not applicable: this release of FRR does without BGP while BFD is down")
 
 
 PROFILES = [  # our profile; receive, transmit, echo, multiplier as FRR sees them
@@ -173,6 +173,7 @@ def test_more_services_disturb_nothing(net):
         assert s.bgp()["router"]["bfd"]["downs"] == before
 
 
+@pytest.mark.unsanitized
 def test_thousands_of_objects_disturb_nothing(net):
     """Reading the objects takes longer than the router's BFD detection time."""
     cable(net)

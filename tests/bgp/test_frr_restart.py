@@ -220,7 +220,7 @@ def test_after_a_boot_nothing_is_claimed_to_have_survived(net):
     """The F bit is clear, so the router discards its stale routes before it learns the new ones."""
     prefix = after_boot()
     if prefix is None:
-        pytest.skip("no time namespaces that exec enters")
+        pytest.skip("not applicable: no time namespaces that exec enters")
     router = graceful_frr(net)
     with dissected(net) as capture:
         s = Speaker(net, graceful_peer(), *many(2)).ready()

@@ -12,7 +12,7 @@ VALGRIND = ("valgrind", "--quiet", "--error-exitcode=99", "--child-silent-after-
 TIERS = {"front": 80, "back": 81}  # two Services of each address, and their ports
 ADDRESSES = [f"198.18.0.{i}" for i in range(5)]
 
-pytestmark = pytest.mark.skipif(Frr.missing() is not None, reason=str(Frr.missing()))
+pytestmark = [pytest.mark.unsanitized, pytest.mark.skipif(Frr.missing() is not None, reason=str(Frr.missing()))]
 
 
 def shared(address, tier):
@@ -27,7 +27,7 @@ def shared(address, tier):
 def test_end_with_state_left(net):
     """Sessions, BFD, addresses on the LAN, and routes that each have two Services, whose peers differ."""
     if is_sanitizer_build():
-        pytest.skip("valgrind cannot run a build with sanitizers")
+        pytest.skip("not applicable: valgrind cannot run a build with sanitizers")
     cable(net)
     router = frr(net, to_speaker(bfd=True))
     objects = [bgp_peer("front", ROUTER, bfdProfile="fast", connectTime="1s"), bgp_peer("back", "192.0.2.99"), bfd_profile(),

@@ -8,6 +8,12 @@ import sys
 
 import pytest
 
+from lab import tiers
+
+
+def pytest_itemcollected(item):
+    tiers.default(item, pytest.mark.quick("The commands give the documented output"))
+
 
 class Result:
     def __init__(self, process):
@@ -37,7 +43,7 @@ def absent(binary):
 @pytest.fixture(autouse=True)
 def skip_without_linux(request, absent):
     if request.node.get_closest_marker("linux") and (absent or sys.platform != "linux"):
-        pytest.skip("needs Linux, and the program for it")
+        pytest.skip("not applicable: needs Linux, and the program for it")
 
 
 @pytest.fixture

@@ -7,6 +7,8 @@ import subprocess
 
 import pytest
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.fixture
 def offered(steellb):

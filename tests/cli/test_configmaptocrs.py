@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """The converter of the old ConfigMap. Each X.want beside an X.yaml was written by MetalLB's own configmaptocrs 0.16.2."""
-import os
 import pathlib
 import subprocess
 
@@ -44,8 +43,8 @@ def test_reads_standard_input(steellb):
 @pytest.mark.linux
 def test_has_the_flags_and_the_folder_of_the_container(binary, tmp_path):
     """MetalLB's converter uses /var/input. A mount namespace keeps the test from writing to the real one."""
-    if os.geteuid() != 0:
-        pytest.skip("needs root")
+    if subprocess.run(["unshare", "--mount", "mount", "-t", "tmpfs", "none", "/var"], capture_output=True).returncode != 0:
+        pytest.skip("mounting a folder needs CAP_SYS_ADMIN")
     (tmp_path / "input").mkdir()
     (tmp_path / "input" / "config").write_text((CASES / "texts.yaml").read_text())
     (tmp_path / "configmaptocrs").symlink_to(binary)

@@ -238,6 +238,7 @@ def test_talos(steellb, tmp_path):
         assert (refused.status, refused.out) == (1, "") and "is not text, which --talos requires" in refused.err
 
 
+@pytest.mark.full
 @pytest.mark.linux
 def test_talosctl_takes_the_patch(steellb, tmp_path):
     """Talos itself checks its configuration with the same program."""
@@ -253,6 +254,7 @@ def test_talosctl_takes_the_patch(steellb, tmp_path):
     assert configured["machine"]["pods"] == yaml.safe_load(patch)["machine"]["pods"]
 
 
+@pytest.mark.full
 @pytest.mark.linux
 def test_talos_changes_one_node_at_a_time(steellb):
     """talosctl reads the options of each command before --help."""

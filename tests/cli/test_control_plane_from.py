@@ -435,6 +435,7 @@ def test_keepalived_that_is_refused(read, text, said):
     assert (result.status, result.out) == (2, "") and said in result.err
 
 
+@pytest.mark.full
 def test_samples_of_keepalived_are_understood(steellb):
     """Those of its Debian package: each is read to its end, whatever is lost."""
     samples = sorted(pathlib.Path("/usr/share/doc/keepalived/samples").glob("keepalived.conf.vrrp*"))
@@ -460,6 +461,7 @@ def test_files_as_people_save_them(read, text, save):
 MANY = range(60000)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("make", [
     lambda: KEEPALIVED + "global_defs" + "\n" * 200000 + "{}",
     lambda: KEEPALIVED + "".join(f"$P{i}=$P{i}\nnew_{i} $P{i}\n" for i in MANY),

@@ -6,6 +6,8 @@ import resource
 import pytest
 from manifests import SYSTEM, pool, service
 
+pytestmark = [pytest.mark.unsanitized, pytest.mark.ci]
+
 FIRST = ipaddress.ip_address("198.18.0.0")
 
 

@@ -8,6 +8,8 @@ import threading
 import pytest
 from lab.objects import pool
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.mark.parametrize("excess", [0, 1])
 def test_size_of_a_json_object(steellb, tmp_path, excess):

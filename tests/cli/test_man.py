@@ -48,6 +48,7 @@ def test_the_list_of_commands(steellb):
         assert f"\n.Xr steellb-{command} 1" in text, command
 
 
+@pytest.mark.ci
 @pytest.mark.linux
 @pytest.mark.parametrize("page", sorted(MAN.glob("*.1")), ids=lambda p: p.stem)
 def test_page_is_right(page):

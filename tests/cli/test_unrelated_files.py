@@ -226,10 +226,11 @@ def test_a_link_without_a_file(steellb, repository):
     assert steellb("check", "-f", root).status == 2
 
 
-@pytest.mark.skipif(os.geteuid() == 0, reason="root can read everything")
 def test_a_directory_without_permission(steellb, repository):
     root = repository({})
     (root / "database").mkdir(mode=0)
+    if os.access(root / "database", os.R_OK):
+        pytest.skip("not applicable: this user can read everything")
     assert_skipped(steellb, root, "database")
 
 

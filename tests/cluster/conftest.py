@@ -1,28 +1,38 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Exit code 77, which run-tests counts as "skipped", when the programs of the cluster are unavailable."""
+"""Tests on a real API server."""
 import itertools
+import os
 
 import pytest
 
-from lab import cluster, netns, programs
+from lab import cluster, netns, programs, tiers
 from lab.controllers import Controllers
 from lab.objects import deployment, node, pod
 from lab.plane import LAB, PLANE, build_lab
 from lab.speakers import Speakers
 
 
-def pytest_sessionstart():
-    try:
+def pytest_itemcollected(item):
+    tiers.default(item, pytest.mark.ci)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def kubernetes():
+    """The prebuilt version is the default here, because KUBERNETES=newest takes a quarter of an hour to compile."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("KUBERNETES", os.environ.get("KUBERNETES", "prebuilt"))
         for name in ("etcd", "kube-apiserver"):
             programs.kube_command(name)
-        if not programs.PREBUILT_ONLY:
-            programs.folder_of("gateway-api")
-    except programs.Cannot as reason:
-        print(f"skipped: {reason}")
-        pytest.exit(str(reason), returncode=77)
+        yield
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture
+def streaming_lists():
+    if programs.is_prebuilt():
+        pytest.skip("the prebuilt etcd is too old for streaming lists; set KUBERNETES=newest")
+
+
+@pytest.fixture(scope="module")
 def shared_plane():
     """A control plane on loopback, with our CRDs and RBAC rules."""
     with cluster.ControlPlane() as p:
@@ -32,7 +42,7 @@ def shared_plane():
 
 @pytest.fixture
 def plane(shared_plane):
-    """The control plane shared by all tests that do not stop it. Each test uses its own namespace."""
+    """The control plane shared by the tests of a file that do not stop it. Each test uses its own namespace."""
     yield shared_plane
     shared_plane.print_logs()
 

@@ -1,8 +1,9 @@
 # Programs that the tests of the client drive, on a real control plane.
+probes = []
 foreach name, deps : {
   'feed_probe': [kube],
   'kube_probe': [kube],
   'write_probe': [kube, net],
 }
-  executable(name, name + '.c', dependencies: deps)
+  probes += executable(name, name + '.c', dependencies: deps)
 endforeach

@@ -14,6 +14,8 @@ from lab.objects import NAMESPACE, node, node_at, pod
 from lab.others import (SYSTEM, cilium, cilium_itself, clear, commands_in, config_map, create, held, held_by_kube_vip,
                         install_cilium_types, kube_vip, objects_in, provider)
 
+pytestmark = pytest.mark.full
+
 PASSWORD = "s3cr3t"
 CONTROL_PLANE = "node-role.kubernetes.io/control-plane"
 BGP = {"vip_arp": "false", "bgp_enable": "true", "bgp_as": "64512"}

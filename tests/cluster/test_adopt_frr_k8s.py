@@ -13,6 +13,8 @@ from lab.netns import until
 from lab.objects import node, pod, pool, service
 from lab.programs import PATIENCE, folder_or_skip
 
+pytestmark = pytest.mark.full
+
 NODES = ["elm", "oak"]
 FRR, FRR_API, APPS = "frr-k8s-daemon", "frrk8s.metallb.io/v1beta1", "apps/v1"
 ADOPTED, HOSTNAME, REVISION = "steellb.io/adopted", "kubernetes.io/hostname", "controller-revision-hash"

@@ -10,6 +10,8 @@ from lab.cluster import NAMESPACE, ControlPlane
 from lab.folder import binary
 from lab.objects import deployment, node, pool, service
 
+pytestmark = pytest.mark.full
+
 KINDS = ("Service", "IPAddressPool", "BGPPeer", "BGPAdvertisement", "Community", "BFDProfile")
 
 

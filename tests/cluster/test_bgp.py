@@ -20,6 +20,8 @@ from lab.programs import PATIENCE
 from lab.routed import AT, AT6, CLIENT, ENDPOINTS, MY_AS, ROUTER, ROUTER_AS, Asking, ask
 from lab.speakers import Speakers, natural_owner
 
+pytestmark = pytest.mark.plain
+
 VIP, OTHER_VIP = "198.18.0.10", "198.18.0.11"
 VIP6 = "2001:db8:ff00::10"
 GRACEFUL_SHUTDOWN = ("gracefulShutdown", "65535:0")  # FRR's spelling depends on its version
@@ -256,6 +258,7 @@ def test_local_policy(site):
     site.until_statuses({})
 
 
+@pytest.mark.quick("Readiness decides which routes FRR gets, from a real API server")
 def test_endpoint_conditions(site):
     """An endpoint counts when ready is absent or true, and else when it is serving."""
     site.advertise()
@@ -472,6 +475,7 @@ def test_status_of_a_speaker(site):
 # --- failures ---
 
 
+@pytest.mark.quick("FRR drops the routes of a lost node")
 def test_lost_node(site):
     """BFD removes the routes of a disconnected node long before the hold time expires."""
     site.admin.apply(bfd_profile())

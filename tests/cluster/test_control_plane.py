@@ -14,9 +14,9 @@ from lab.client import ApiError, Client
 from lab.cluster import DEPLOY, NAMESPACE, SERVICE_RANGES, ControlPlane, documents, plane_or_skip, yaml_files
 from lab.netns import until
 from lab.objects import endpoints, ips, node, pod, service
-from lab.programs import PATIENCE, ROOT
+from lab.programs import PATIENCE, ROOT, is_prebuilt
 
-MODULES = {"kube": "v1.37.1", "kube-1.24": "v1.24.3"}
+MODULES = {"kube": "v1.37.1", "kube-1.34": "v1.34.3", "kube-1.24": "v1.24.3"}
 
 
 @pytest.fixture(scope="module", params=["kube", pytest.param("kube-1.24", marks=pytest.mark.portability)])
@@ -24,7 +24,7 @@ def own_plane(request):
     """A separate control plane for each Kubernetes version, since these tests stop it."""
     with plane_or_skip(request.param) as p:
         p.install()
-        p.module = request.param
+        p.module = "kube-1.34" if request.param == "kube" and is_prebuilt() else request.param
         yield p
 
 

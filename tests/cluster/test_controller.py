@@ -19,6 +19,8 @@ from lab.netns import ENV, until
 from lab.objects import ips, pod, pool, service
 from lab.programs import PATIENCE
 
+pytestmark = [pytest.mark.kine, pytest.mark.plain]
+
 POOL = "metallb.io/ip-allocated-from-pool"
 OLD_POOL = "metallb.universe.tf/ip-allocated-from-pool"
 SHARE = "metallb.io/allow-shared-ip"
@@ -31,6 +33,7 @@ MANY = 1000
 # --- one address and two Services ---
 
 
+@pytest.mark.quick("The controller assigns and keeps IPs on a real API server")
 @pytest.mark.parametrize("how", ["type", "deletion", "request"])
 def test_the_next_gets_a_freed_address(lab, how):
     lab.start()
@@ -74,6 +77,7 @@ def test_status_is_written_once_with_all_else_kept(lab):
 # --- restarts ---
 
 
+@pytest.mark.quick("The controller assigns and keeps IPs on a real API server")
 def test_restarts_keep_addresses(lab):
     """Two Services have an address and two are pending, across five restarts."""
     lab.pools(pool("home", "198.18.10.100/32", "198.18.20.200/32"))
@@ -110,6 +114,7 @@ def assert_unique(have):
     assert len(set(all_ips)) == len(all_ips)
 
 
+@pytest.mark.etcd_only
 def test_restart_under_load_moves_and_writes_nothing(lab):
     lab.pools(pool("home", "198.18.0.0/20"))
     controller = lab.start()
@@ -129,6 +134,7 @@ def test_restart_under_load_moves_and_writes_nothing(lab):
     assert_unique(have)
 
 
+@pytest.mark.etcd_only
 def test_killed_while_it_writes(lab):
     count = 400
     lab.pools(pool("home", "198.18.0.0/20"))

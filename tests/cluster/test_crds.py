@@ -114,7 +114,7 @@ CEL = "x-kubernetes-validations"
 
 def skip_before_1_25(api, what):
     if api.version < (1, 25):
-        pytest.skip(f"{what} came with Kubernetes 1.25")
+        pytest.skip(f"not applicable: {what} came with Kubernetes 1.25")
 
 
 def skip_unless_known(api, rule):

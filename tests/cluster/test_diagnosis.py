@@ -24,6 +24,8 @@ from lab.plane import PLANE, build_lab
 from lab.programs import PATIENCE
 from lab.speakers import Speakers, natural_owner, until_event
 
+pytestmark = pytest.mark.full
+
 RBAC = "rbac.authorization.k8s.io"
 TWO_PORTS = {"ports": [{"name": "a", "port": 80}, {"name": "b", "port": 81}]}
 ISTIO = {"ports": [{"name": "status-port", "port": 15021}, {"name": "http2", "port": 80}, {"name": "https", "port": 81}]}

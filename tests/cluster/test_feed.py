@@ -181,6 +181,8 @@ def forget_history(plane):
     plane.until_ready()
 
 
+@pytest.mark.full
+@pytest.mark.usefixtures("streaming_lists")
 def test_create_update_delete(own_plane):
     ns, admin = in_namespace(own_plane, "basic"), own_plane.admin
     admin.create(config_map("first", ns))
@@ -281,6 +283,8 @@ def test_large_object(own_plane):
     assert int(line.split()[4]) > 1 << 20
 
 
+@pytest.mark.full
+@pytest.mark.usefixtures("streaming_lists")
 def test_connections_that_are_cut(own_plane):
     """Connections are cut in the middle of the initial objects, until the limit is lifted."""
     ns = in_namespace(own_plane, "cut")
@@ -356,6 +360,8 @@ def test_older_release():
         feed.until(f"new ConfigMap {ns}/a")
 
 
+@pytest.mark.full
+@pytest.mark.usefixtures("streaming_lists")
 @pytest.mark.parametrize("name", ["own_plane", "old_plane"])
 def test_many_objects(name, request):
     """With watch-list and with list. When its resource version has expired, the client lists again, from the server's watch cache."""

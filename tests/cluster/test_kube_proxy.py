@@ -12,6 +12,8 @@ from lab.netns import ENV, InNamespace
 from lab.objects import endpoints, l2_advertisement, node_at, pool, service
 from lab.plane import MANAGEMENT, PLANE, build_lab
 
+pytestmark = pytest.mark.full
+
 VIP, ENDPOINT = "198.18.0.10", "198.18.254.1"
 
 

@@ -22,6 +22,8 @@ from lab.programs import PATIENCE, folder_or_skip
 from lab.roles import STEELLB
 from lab.speakers import natural_owner
 
+pytestmark = pytest.mark.full
+
 POOL = pool("home", "198.18.1.0-198.18.1.15")
 WIDTH = 100
 

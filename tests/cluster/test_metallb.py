@@ -8,6 +8,8 @@ from lab.objects import deployment, endpoints, ips, l2_advertisement, node, pool
 from lab.plane import MANAGEMENT, PLANE, Asker, build_lab
 from lab.programs import PATIENCE
 
+pytestmark = pytest.mark.full
+
 
 def configure(plane):
     plane.admin.apply(pool("home", "198.18.0.10-198.18.0.19"))

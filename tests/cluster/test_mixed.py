@@ -18,6 +18,8 @@ from lab.prober import PROBE_S, Prober
 from lab.programs import PATIENCE
 from lab.roles import METALLB, STEELLB
 
+pytestmark = pytest.mark.full
+
 NODES = ("oak", "elm", "fir", "yew")
 SECRET = "MDEyMzQ1Njc4OWFiY2RlZg"
 ADDRESSES = [f"198.18.1.{i}" for i in range(1, 201)]

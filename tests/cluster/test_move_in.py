@@ -26,6 +26,8 @@ from lab.prober import HttpProber, Prober
 from lab.programs import folder_or_skip
 from lab.whole_cluster import MY_AS, ROUTER, ROUTER_AS, WholeCluster
 
+pytestmark = pytest.mark.full
+
 NODES = ("elm", "oak")
 ON_LAN, ROUTED = "198.18.1.5", "203.0.113.5"
 PASSWORD = "s3cr3t"

@@ -11,6 +11,8 @@ from lab.objects import endpoints, ips, l2_advertisement, pool, service
 from lab.programs import PATIENCE
 from lab.speakers import natural_owner
 
+pytestmark = pytest.mark.plain
+
 HOME = "steellb.io/home"
 NODES = ("oak", "elm")
 SERVICES = [f"s{i}" for i in range(6)]

@@ -5,6 +5,8 @@ import pathlib
 import shutil
 import time
 
+import pytest
+
 from lab.client import ApiError
 from lab.cluster import NAMESPACE, ControlPlane
 from lab.controllers import Controllers
@@ -13,6 +15,8 @@ from lab.objects import endpoints, pool
 from lab.plane import LAB, PLANE
 from lab.programs import PATIENCE
 from lab.speakers import Speakers, configure
+
+pytestmark = pytest.mark.kine
 
 POOL_CRD = "ipaddresspools.metallb.io"
 

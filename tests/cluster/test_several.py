@@ -8,6 +8,8 @@ from lab.netns import until
 from lab.objects import endpoints, ips, l2_advertisement, pool, service
 from lab.programs import PATIENCE
 
+pytestmark = pytest.mark.plain
+
 KEY = "steellb.io/addresses"
 NODES = ("oak", "elm")
 

@@ -19,6 +19,8 @@ from lab.roles import METALLB
 from lab.speakers import (VIP, Speakers, assign, configure, events, is_served, natural_owner, statuses, until_event, until_state,
                           until_statuses)
 
+pytestmark = [pytest.mark.kine, pytest.mark.plain]
+
 OURS = {"metallb.io/node", "metallb.io/service-name", "metallb.io/service-namespace"}
 
 
@@ -42,6 +44,7 @@ def start_two(plane, speakers):
     return owner, other
 
 
+@pytest.mark.quick("Readiness decides who answers ARP, from a real API server")
 def test_announces(plane, speakers):
     owner, _ = start_two(plane, speakers)
     event = until_event(plane, "nodeAssigned", "")
@@ -78,6 +81,7 @@ def test_follows_the_endpoints(plane, speakers):
     assert len(events(plane, "nodeAssigned")) == 2
 
 
+@pytest.mark.quick("Readiness decides who answers ARP, from a real API server")
 @pytest.mark.parametrize("conditions, answered", [
     ({"ready": True, "serving": False, "terminating": False}, True),  # publishNotReadyAddresses
     ({"ready": False, "serving": True, "terminating": True}, True),
@@ -412,6 +416,7 @@ def test_log_formats(plane, speakers):
 # --- beside MetalLB ---
 
 
+@pytest.mark.full
 def test_elects_as_metallb(plane, wires):
     """Two of MetalLB's speakers and two of ours on one LAN: for every address exactly one answers, the same as computed."""
     configure(plane, LAB)

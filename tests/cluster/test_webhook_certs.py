@@ -303,6 +303,7 @@ def test_peers_in_both_versions(plane):
         plane.admin.delete("BGPPeer", "router", NAMESPACE)
 
 
+@pytest.mark.full
 def test_metallb_takes_over_and_back(plane):
     """Each controller accepts the other's Secret and leaves it unchanged."""
     plane.admin.apply(deployment())

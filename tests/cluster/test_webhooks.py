@@ -18,6 +18,8 @@ from lab.one_peer import annotated, example
 from lab.programs import PATIENCE
 from lab.roles import STEELLB
 
+pytestmark = pytest.mark.plain
+
 V1BETA1 = "metallb.io/v1beta1"
 BGP_PEERS = "bgppeers.metallb.io"
 KEPT = "steellb.io/bgppeer-v1beta2"

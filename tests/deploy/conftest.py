@@ -1,20 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Exit code 77, which run-tests counts as "skipped", when the programs of the cluster are unavailable."""
+"""Tests of the chart and the manifests, with the real helm and kubectl."""
 import pathlib
 
 import pytest
 
-from lab import programs
+from lab import tiers
 from lab.cluster import NAMESPACE, ControlPlane
 
 
-def pytest_sessionstart():
-    try:
-        for module in ("kube", "kubectl", "metallb-chart"):
-            programs.folder_of(module)
-    except programs.Cannot as reason:
-        print(f"skipped: {reason}")
-        pytest.exit(str(reason), returncode=77)
+def pytest_itemcollected(item):
+    tiers.default(item, pytest.mark.full)
 
 
 @pytest.fixture(scope="module")

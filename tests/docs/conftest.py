@@ -1,18 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Exit code 77, which run-tests counts as "skipped", when namespaces or the programs of the cluster are unavailable."""
-
+"""Tests of the manual."""
 import pytest
 
-from lab import netns, programs
+from lab import netns, tiers
 
 
-def pytest_sessionstart():
-    missing = netns.missing()
-    try:
-        for module in () if missing else ("kube", "kubectl", "metallb", "metallb-chart", "gateway-api"):
-            programs.folder_of(module)
-    except programs.Cannot as reason:
-        missing = str(reason)
-    if missing:
-        print(f"skipped: {missing}")
-        pytest.exit(missing, returncode=77)
+def pytest_itemcollected(item):
+    tiers.default(item, pytest.mark.full)
+
+
+def pytest_runtest_setup(item):
+    """The tests that CI runs only read the pages."""
+    if "ci" not in tiers.of(item) and (reason := netns.missing()):
+        pytest.skip(reason)

@@ -5,6 +5,8 @@ import pytest
 from lab.pages import ROOT
 from tables import quoted, rows
 
+pytestmark = pytest.mark.ci
+
 ROWS = rows(ROOT / "docs" / "internals" / "features.md")
 
 

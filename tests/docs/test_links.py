@@ -10,6 +10,8 @@ from lab.folder import binary
 from lab.netns import ENV
 from lab.pages import LANGUAGES, PAGES, ROOT, anchors, blocks, links, without_blocks
 
+pytestmark = pytest.mark.ci
+
 READ = [*PAGES, *(ROOT / name for name in ("CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "deploy/README.md", "hooks/README.md")),
         *sorted((ROOT / "bench").glob("*.md"))]
 # These only point to a page's new place, because released files name the old one.

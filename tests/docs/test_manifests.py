@@ -6,6 +6,8 @@ import yaml
 from lab.folder import steellb
 from lab.pages import ROOT, blocks
 
+pytestmark = pytest.mark.ci
+
 GUIDES = [ROOT / "docs" / name for name in ("getting-started.md", "services.md", "layer2.md", "bgp.md")]
 MANIFESTS = [block for page in GUIDES for block in blocks(page) if block.language == "yaml"]
 

@@ -10,6 +10,8 @@ from lab.pages import ROOT, blocks
 from tables import rows
 from test_commands import OFFLINE, PLACES, as_shown, files_of
 
+pytestmark = pytest.mark.ci
+
 EXAMPLES = [block for page, sections in PLACES.items() for block in blocks(ROOT / page)
             if block.commands() and sections.get(block.section) == OFFLINE]
 READINESS = ROOT / "docs" / "readiness.md"

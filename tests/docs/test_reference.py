@@ -13,6 +13,8 @@ from lab.netns import ENV
 from lab.pages import ROOT
 from tables import quoted, rows
 
+pytestmark = pytest.mark.ci
+
 PAGE = ROOT / "docs" / "reference.md"
 STRING_OR_COMMENT = re.compile(r"""("(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])')|/\*.*?\*/""", re.DOTALL)
 FILES = [STRING_OR_COMMENT.sub(lambda found: found[1] or "", path.read_text()) for path in sorted((ROOT / "src").rglob("*.[ch]"))]

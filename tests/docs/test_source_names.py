@@ -2,7 +2,11 @@
 """The files and steps of `explain` that the pages name are those of the source."""
 import re
 
+import pytest
+
 from lab.pages import ROOT
+
+pytestmark = pytest.mark.ci
 
 FILES = sorted((ROOT / "src").rglob("*.c"))
 SOURCE = re.sub(r'"\s+"', "", "\n".join(path.read_text() for path in FILES))  # with adjacent strings joined

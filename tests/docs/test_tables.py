@@ -7,6 +7,8 @@ import pytest
 from lab.pages import PAGES
 from tables import rows
 
+pytestmark = pytest.mark.ci
+
 LONGEST = 160  # characters, without the targets of links
 
 

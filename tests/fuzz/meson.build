@@ -83,8 +83,8 @@ foreach name, deps : fuzz_targets
     executable('fuzz_' + name, 'fuzz_' + name + '.c', dependencies: deps,
       link_args: '-fsanitize=fuzzer')
   else
-    test('replay_' + name,
-      executable('replay_' + name, 'fuzz_' + name + '.c', link_with: replay, dependencies: deps),
-      args: meson.current_source_dir() / 'corpus' / name, suite: 'fuzz')
+    program = executable('replay_' + name, 'fuzz_' + name + '.c', link_with: replay, dependencies: deps)
+    quick_programs += program
+    test('replay_' + name, program, args: meson.current_source_dir() / 'corpus' / name, suite: ['fuzz', 'quick'])
   endif
 endforeach

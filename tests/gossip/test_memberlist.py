@@ -17,6 +17,8 @@ import pytest
 
 from lab import netns
 
+pytestmark = pytest.mark.ci
+
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 SECRET = "MDEyMzQ1Njc4OWFiY2RlZg"
@@ -30,8 +32,6 @@ CANNOT = 77  # exit status of tools/build-cluster
 @pytest.fixture(scope="session")
 def peer():
     """The program of peer/, built once for each state of its sources and modules."""
-    if "GOSSIP_TOOL" not in os.environ:
-        pytest.skip("GOSSIP_TOOL is not set")
     built = subprocess.run([ROOT / "tools" / "build-cluster", "memberlist"], text=True, stdout=subprocess.PIPE,
                            stderr=subprocess.PIPE)
     if built.returncode == CANNOT:

@@ -128,11 +128,14 @@ def test_sparse_checkout_in_another_folder(forge):
     assert status == 0 and "1 Service has" in log and "nothing changes" in log
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files away")
 def test_checkout_of_another_user(forge):
     """As in a job with a container."""
     before, after = forge.user.git("rev-parse", "HEAD"), forge.user.commit(MOVED)
-    os.chown(forge.checkout(after).path, 1001, 1001)
+    path = forge.checkout(after).path
+    try:
+        os.chown(path, 1002 if os.geteuid() == 1001 else 1001, 1001)
+    except OSError:
+        pytest.skip("giving files away needs CAP_CHOWN")
     assert forge.action(push(before, after))[0] == 3
 
 

@@ -87,7 +87,7 @@ def test_named_program(forge):
 @pytest.fixture
 def nothing_on_path(forge):
     if shutil.which("steellb", path=forge.env["PATH"]):
-        pytest.skip("this machine has steellb installed")
+        pytest.skip("not applicable: this machine has steellb installed")
 
 
 def test_no_program_on_a_mac(forge, nothing_on_path):

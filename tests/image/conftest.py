@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The image is made once, out of the release build. Exit code 77, which run-tests counts as "skipped", when it cannot be built."""
+"""The image is made once, out of the release build."""
 import shutil
 import subprocess
 
@@ -7,14 +7,18 @@ import containers
 import pytest
 from machine_copy import Copy
 
+from lab import tiers
 from lab.programs import ROOT
 
 
-def pytest_sessionstart():
-    reason = containers.missing()
-    if reason:
-        print(f"skipped: {reason}")
-        pytest.exit(reason, returncode=77)
+def pytest_itemcollected(item):
+    tiers.default(item, pytest.mark.full)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def image_prerequisites():
+    if reason := containers.missing():
+        pytest.skip(reason)
 
 
 @pytest.fixture(scope="session")

@@ -27,8 +27,8 @@ NOBODY = 65534
 
 def missing():
     """Why there can be no containers here, or None."""
-    if os.geteuid() != 0:
-        return "containers need root"
+    if os.geteuid() != 0 or subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode != 0:
+        return "containers need root with CAP_SYS_ADMIN"
     return next((f"{tool} is not installed" for tool in ("umoci", "skopeo", "runc") if shutil.which(tool) is None), None)
 
 

@@ -16,7 +16,7 @@ COMPLETE = """source /usr/share/bash-completion/completions/steellb
     _steellb; echo $COMPREPLY"""
 
 
-@pytest.mark.skipif(bool(STATIC), reason="the program needs no libraries")
+@pytest.mark.skipif(bool(STATIC), reason="not applicable: the program needs no libraries")
 def test_depends_on_the_packages_of_its_libraries(deb):
     program = ROOT / "build" / "src" / "steellb"
     dynamic = subprocess.run(["readelf", "--dynamic", program], check=True, capture_output=True, text=True).stdout

@@ -14,7 +14,7 @@ import tempfile
 from lab import lan, netns
 from lab.certificates import Authority
 from lab.netns import until
-from lab.programs import PATIENCE, Program, folder_of, remove_leftovers, tmpfs
+from lab.programs import PATIENCE, Program, kube_command, remove_leftovers, tmpfs
 
 PREFIX = "steellb-servers-"
 NODES = {"cp1": ("192.0.2.1", "2001:db8::1"), "cp2": ("192.0.2.2", "2001:db8::2"), "cp3": ("192.0.2.3", "2001:db8::3")}
@@ -38,9 +38,8 @@ class ApiServers:
         build_network(self.net)
         self.authority = self._certificates()
         self.ca = self.authority.path("ca.crt")
-        kube = folder_of("kube") / "kube"
-        self.etcd = {n: self._program(n, "etcd", kube, self._etcd_flags(n)) for n in NODES}
-        self.servers = {n: self._program(n, "kube-apiserver", kube, self._server_flags(n)) for n in NODES}
+        self.etcd = {n: self._program(n, "etcd", self._etcd_flags(n)) for n in NODES}
+        self.servers = {n: self._program(n, "kube-apiserver", self._server_flags(n)) for n in NODES}
 
     def __enter__(self):
         return self
@@ -57,8 +56,8 @@ class ApiServers:
         authority.key("accounts")
         return authority
 
-    def _program(self, node, name, binary, flags):
-        return Program(f"{name} of {node}", [binary, name, *flags], os.path.join(self.folder, f"{name}-{node}.log"), self.net, node)
+    def _program(self, node, name, flags):
+        return Program(f"{name} of {node}", [*kube_command(name), *flags], os.path.join(self.folder, f"{name}-{node}.log"), self.net, node)
 
     def _etcd_flags(self, node):
         peers = {n: f"http://{v4}:2380" for n, (v4, _) in NODES.items()}

@@ -359,7 +359,7 @@ class ControlPlane:
 
 def plane_or_skip(module):
     """A control plane with the API server of that module; skips the test if its programs are unavailable."""
-    folder_or_skip(module)
+    kube_command("kube-apiserver", module)
     return ControlPlane(module=module)
 
 

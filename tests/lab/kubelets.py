@@ -20,7 +20,7 @@ import subprocess
 from lab import cgroups, images, lan, netns, runtime
 from lab.cluster import ControlPlane
 from lab.folder import NODES, binary
-from lab.programs import PATIENCE, folder_of
+from lab.programs import PATIENCE, clients_path, kube_command
 
 HERE = pathlib.Path(__file__).resolve().parent
 PLANE, CLIENT = "192.0.2.1", "192.0.2.9"
@@ -71,7 +71,7 @@ class Lab:
         nodes have none. With `dual_stack`, nodes, Pods and the client also have IPv6 addresses. Without `with_ours`, the nodes lack our
         image. `server_args` are more flags of the API server."""
         cgroups.remove_leftovers()
-        self.runtime, self.kube = runtime.folder(), folder_of("kube") / "kube"
+        self.runtime, self.kubelet = runtime.folder(), kube_command("kubelet")
         self.net = netns.Net()
         self.pack, self.proxy_mode, self.plane = pack, proxy_mode, None
         self.dual_stack, self.with_ours, self.server_args = dual_stack, with_ours, server_args
@@ -102,7 +102,7 @@ class Lab:
         self._make_images()
         self.plane.start()
         config = "--kubeconfig=" + self.plane.kubeconfig("admin")
-        self.plane.run("kube-scheduler", [self.kube, "kube-scheduler", config, "--leader-elect=false", "--secure-port=0"],
+        self.plane.run("kube-scheduler", [*kube_command("kube-scheduler"), config, "--leader-elect=false", "--secure-port=0"],
                        self.net, "plane")
         self.plane.run_proxy("plane", self.net, "plane")  # the API server reaches webhooks by their Service
         for name in self.names:
@@ -137,7 +137,7 @@ class Lab:
         def processes():
             return {pid for pid in cgroups.processes(f"{self.net.tag}/{name}", "pod*") if _proc(pid, "comm") not in ("", "pause\n")}
 
-        [kubelet] = [pid for pid in _children(first_process(self.nodes[name])) if "\0kubelet\0" in _proc(pid, "cmdline")]
+        [kubelet] = [pid for pid in _children(first_process(self.nodes[name])) if "kubelet\0--config" in _proc(pid, "cmdline")]
         os.kill(kubelet, signal.SIGKILL)  # it would restart the containers
         if by_kubelet:
             condition = {"type": "Ready", "status": "False", "reason": "KubeletNotReady", "message": "node is shutting down"}
@@ -239,7 +239,7 @@ class Lab:
         self.plane.authority.client("kubelet-" + name, "system:node:" + name, "system:nodes")
         shutil.copy(self.plane.kubeconfig_of("kubelet-" + name, certificate="kubelet-" + name), folder / "kubelet.kubeconfig")
         self.nodes[name] = self.plane.run("node-" + name, node(self.net, name, folder, self.runtime, [
-            self.kube, "kubelet", "--config=kubelet.json", "--kubeconfig=kubelet.kubeconfig", "--hostname-override=" + name,
+            *self.kubelet, "--config=kubelet.json", "--kubeconfig=kubelet.kubeconfig", "--hostname-override=" + name,
             "--node-ip=" + ",".join(addresses), "--root-dir=/var/lib/kubelet"]))
 
     def _kubelet(self, group):
@@ -260,7 +260,7 @@ class Lab:
             for name in ("steellb", "kubectl-steellb"):
                 (home / name).symlink_to(binary())
         return dict(netns.ENV, HOME=str(home), KUBECONFIG=self.plane.kubeconfig("admin"), CLIENT=self.net._name("client"),
-                    PATH=f"{home}:{folder_of('kubectl')}:{netns.ENV['PATH']}")
+                    PATH=f"{home}:{clients_path()}:{netns.ENV['PATH']}")
 
     def command(self, ns, *argv):
         return self.net.command(ns, *argv)

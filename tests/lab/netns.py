@@ -15,6 +15,7 @@ block is left, when the interpreter exits, and on SIGTERM or SIGHUP; a killed ru
 behind whose names begin with "steellb-", which the next run removes once their process is gone.
 """
 import atexit
+import functools
 import os
 import shutil
 import signal
@@ -23,6 +24,7 @@ import struct
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 
 from lab import sanitizers, sysctls
@@ -33,14 +35,13 @@ ENV = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8", "HOME": "/"}
 ENV.update((name, os.environ[name]) for name in (*sanitizers.VARIABLES, "ASAN_SYMBOLIZER_PATH") if name in os.environ)
 # A system call that a daemon's seccomp filter refuses kills the daemon, so that no test can miss it. `dmesg` shows its number.
 ENV["STEELLB_SECCOMP_KILL"] = os.environ.get("STEELLB_SECCOMP_KILL", "true")
-# Settings of the Go runtime, from tools/run-tests. Benchmarks run without them.
+# Settings of the Go runtime, from tests/conftest.py. Benchmarks run without them.
 GO_SETTINGS = {name: os.environ["PEER_" + name] for name in ("GOMAXPROCS", "GOGC") if "PEER_" + name in os.environ}
 ENV.update(GO_SETTINGS)
 TIMEOUT = 30
 SHORTEST_PAUSE, LONGEST_PAUSE = 0.02, 0.2  # seconds between two checks of until()
 LONGEST_PAUSE_OF_SLOW_CHECK = 1.0  # seconds
 CAP_SYS_ADMIN = 21
-SANITIZER_STATUS = 99  # set by tools/run-tests
 CRASHES = (signal.SIGILL, signal.SIGTRAP, signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGSEGV, signal.SIGSYS)
 
 
@@ -51,23 +52,32 @@ def _is_privileged():
 
 def missing(tools=("ip", "tcpdump", "arping", "ndisc6")):
     """Why these tests cannot run here, or None."""
-    if os.geteuid() != 0 and not _is_privileged():
-        return "network namespaces need root or tools/rootless"
-    for tool in tools:
+    if os.environ.get("NAMESPACE_ERROR"):  # tools/run-tests has tried tools/rootless
+        return os.environ["NAMESPACE_ERROR"]
+    if not _is_privileged():
+        return "network namespaces need CAP_SYS_ADMIN or tools/rootless"
+    for tool in ("ip", *tools):
         if shutil.which(tool, path=ENV["PATH"]) is None:
             return f"{tool} is not installed"
+    return _missing_in_kernel("nft" in tools)
+
+
+@functools.cache
+def _missing_in_kernel(with_nftables):
     probe = f"{PREFIX}{os.getpid()}-probe"
-    made = subprocess.run(["ip", "netns", "add", probe], capture_output=True, text=True, env=ENV)
-    if made.returncode != 0:
-        return f"cannot make a network namespace: {made.stderr.strip()}"
+    inside = ["ip", "netns", "exec", probe]
+    steps = {"make a network namespace": ["ip", "netns", "add", probe],
+             "make a veth pair": ["ip", "-n", probe, "link", "add", "name", "v0", "type", "veth", "peer", "name", "v1"],
+             "set a sysctl in a network namespace": [*inside, "sh", "-c", "echo 0 >/proc/sys/net/ipv6/conf/all/disable_ipv6"]}
+    if with_nftables:
+        steps["use nftables"] = [*inside, "nft", "add", "table", "probe"]
     try:
-        veth = subprocess.run(
-            ["ip", "-n", probe, "link", "add", "name", "v0", "type", "veth", "peer", "name", "v1"],
-            capture_output=True, text=True, env=ENV)
-        if veth.returncode != 0:
-            return f"cannot make a veth pair: {veth.stderr.strip()}"
+        for what, command in steps.items():
+            done = subprocess.run(command, capture_output=True, text=True, env=ENV)
+            if done.returncode != 0:
+                return f"cannot {what}: {done.stderr.strip()}"
     finally:
-        subprocess.run(["ip", "netns", "del", probe], env=ENV, check=False)
+        subprocess.run(["ip", "netns", "del", probe], capture_output=True, env=ENV, check=False)
     return None
 
 
@@ -96,7 +106,7 @@ def until(check, timeout=10.0, what=None, step=None):
 def tell_crash(process):
     """Prints a line if the process has crashed. pytest shows it with a failure, which tools/run-tests then does not repeat."""
     status = process.returncode
-    if status == SANITIZER_STATUS or (status is not None and -status in CRASHES):
+    if status == sanitizers.STATUS or (status is not None and -status in CRASHES):
         print(f"{' '.join(map(str, process.args))} crashed: {signal.Signals(-status).name if status < 0 else f'exit status {status}'}")
 
 
@@ -310,7 +320,7 @@ def _on_signal(signum, _frame):
 
 def _remove_leftovers():
     """Removes the namespaces of killed runs, whose process no longer exists."""
-    if os.geteuid() != 0 or not os.path.isdir("/run/netns"):
+    if not os.path.isdir("/run/netns") or not _is_privileged():
         return
     for name in os.listdir("/run/netns"):
         if not name.startswith(PREFIX):
@@ -321,6 +331,7 @@ def _remove_leftovers():
 
 
 atexit.register(_cleanup_all)
-for _signum in (signal.SIGTERM, signal.SIGHUP):
-    signal.signal(_signum, _on_signal)
+if threading.current_thread() is threading.main_thread():  # a worker of pytest-xdist before 3.6 may use another thread
+    for _signum in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(_signum, _on_signal)
 _remove_leftovers()

@@ -6,12 +6,14 @@ start it from the main thread. Only processes that were started here are ever si
 """
 import atexit
 import contextlib
+import functools
 import os
 import pathlib
 import shutil
 import signal
 import subprocess
 import tempfile
+import unittest
 
 import pytest
 
@@ -25,25 +27,31 @@ LEAK_CHECK_PATIENCE = 30  # seconds
 LOG_LINES = 40  # of a process that failed
 SHARED_MEMORY, ROOM = "/dev/shm", 1 << 30
 CANNOT = 77  # exit status of tools/build-cluster
-PREBUILT_ONLY = bool(os.environ.get("PREBUILT_ONLY"))  # see tools/build-cluster
-
-_folders = {}
 
 
-class Cannot(Exception):
-    """A prerequisite is unavailable on this machine; the message says why."""
+class Cannot(unittest.SkipTest):
+    """A prerequisite is unavailable on this machine; the message says why. pytest skips a test that does not catch it."""
+
+
+def is_prebuilt():
+    """Whether Kubernetes, etcd, kubectl and Helm come from conda-forge. Otherwise, the newest versions are compiled."""
+    return bool(os.environ.get("PREBUILT_ONLY")) or os.environ.get("KUBERNETES") == "prebuilt"
+
+
+@functools.cache
+def _build(module):
+    return subprocess.run([ROOT / "tools" / "build-cluster", module], text=True, capture_output=True)
 
 
 def folder_of(module):
     """Where the programs of a module of tests/cluster are. Builds them on the first run, which takes minutes."""
-    if module not in _folders:
-        run = subprocess.run([ROOT / "tools" / "build-cluster", module], text=True, stdout=subprocess.PIPE,
-                             stderr=subprocess.PIPE)
-        if run.returncode == CANNOT:
-            raise Cannot(run.stderr.strip().split("\n")[-1].removeprefix("skipped: "))
-        assert run.returncode == 0, run.stderr
-        _folders[module] = pathlib.Path(run.stdout.strip())
-    return _folders[module]
+    if module == "kubectl" and is_prebuilt():
+        return folder_of("kubectl-1.34") / "bin"
+    run = _build(module)
+    if run.returncode == CANNOT:
+        raise Cannot(run.stderr.strip().split("\n")[-1].removeprefix("skipped: "))
+    assert run.returncode == 0, run.stderr
+    return pathlib.Path(run.stdout.strip())
 
 
 def folder_or_skip(module):
@@ -55,11 +63,15 @@ def folder_or_skip(module):
 
 
 def kube_command(name, module="kube"):
-    """The first words of the command line of etcd or a program of Kubernetes, such as kube-apiserver. With PREBUILT_ONLY=1,
-    conda-forge's programs take the place of the module `kube`."""
-    if module == "kube" and PREBUILT_ONLY:
+    """The first words of the command line of etcd or a program of Kubernetes, such as kube-apiserver."""
+    if module == "kube" and is_prebuilt():
         module = "etcd" if name == "etcd" else "kube-1.34"
     return [folder_of(module) / "kube", name] if module == "kube" else [folder_of(module) / "bin" / name]
+
+
+def clients_path():
+    """The part of PATH that has kubectl and helm."""
+    return f"{folder_of('kubectl')}:{folder_of('helm-4')}/bin" if is_prebuilt() else str(folder_of("kubectl"))
 
 
 def prioritize(pid):

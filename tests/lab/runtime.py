@@ -9,6 +9,7 @@ import tempfile
 import debian
 from lab import cgroups, netns
 from lab.programs import Cannot, folder_of
+from source import CACHE
 
 PACKAGES = ("containerd", "containernetworking-plugins")
 TOOLS = ("ip", "runc", "nft", "gcc", "openssl", "umoci", "skopeo", "curl")
@@ -41,12 +42,12 @@ def _output(*command):
 
 def folder():
     """The tree with usr/bin/containerd and usr/lib/cni. One for each release of Debian, beside the programs of Kubernetes."""
-    cache = folder_of("kube").parent
-    target = cache / ("containerd-" + _output("sh", "-c", '. /etc/os-release && echo "$ID-$VERSION_ID"'))
-    with open(cache / ".containerd.lock", "w") as lock:
+    CACHE.mkdir(parents=True, exist_ok=True)
+    target = CACHE / ("containerd-" + _output("sh", "-c", '. /etc/os-release && echo "$ID-$VERSION_ID"'))
+    with open(CACHE / ".containerd.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # another run may fetch the same
         if not target.exists():
-            _fetch(cache, target)
+            _fetch(CACHE, target)
     return target
 
 

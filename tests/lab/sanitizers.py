@@ -9,7 +9,10 @@ import os
 import pathlib
 import tempfile
 
-VARIABLES = ("ASAN_OPTIONS", "UBSAN_OPTIONS", "LSAN_OPTIONS", "TSAN_OPTIONS")
+STATUS = 99  # not 1, which is a normal answer of `steellb plan`
+VARIABLES = {"ASAN_OPTIONS": f"exitcode={STATUS}:detect_stack_use_after_return=1",
+             "UBSAN_OPTIONS": f"exitcode={STATUS}:halt_on_error=1:print_stacktrace=1",
+             "LSAN_OPTIONS": f"exitcode={STATUS}", "TSAN_OPTIONS": f"exitcode={STATUS}"}
 # LeakSanitizer prints this for a thread that is exiting during the check. It is no finding.
 HARMLESS = ("was not suspended. False leaks are possible.", "Unable to get registers from thread")
 
@@ -18,8 +21,8 @@ def collect_reports():
     """Makes the processes that inherit these variables write their reports into a new folder, and returns it."""
     folder = pathlib.Path(tempfile.mkdtemp(prefix="steellb-sanitizers-"))
     folder.chmod(0o1777)  # some processes run as another user
-    for name in VARIABLES:
-        os.environ[name] = ":".join(filter(None, [os.environ.get(name), f"log_path={folder}/report"]))
+    for name, defaults in VARIABLES.items():
+        os.environ[name] = ":".join(filter(None, [defaults, os.environ.get(name), f"log_path={folder}/report"]))
     return folder
 
 

@@ -151,7 +151,7 @@ class SystemdLab(kubelets.Lab):
                 dev-hugepages.mount sys-fs-fuse-connections.mount
             exec "$@" """
         binds = {self.home: "/node", self.home / "log": "/var/log"}
-        read_only = {self.kube: "/kube", self.folder / "images": "/images", self.runtime / "usr/lib/cni": "/opt/cni",
+        read_only = {folder_of("kube") / "kube": "/kube", self.folder / "images": "/images", self.runtime / "usr/lib/cni": "/opt/cni",
                      HERE / "systemd-node-init": "/node-init"}
         self.nodes[NODE] = self.plane.run("node-" + NODE, [
             "unshare", "--mount", "sh", "-c", script, "sh", "systemd-nspawn", "--directory=root", "--machine=" + net._name(NODE),
@@ -201,6 +201,6 @@ class SystemdLab(kubelets.Lab):
         """The cable goes first, so that the killed processes send nothing."""
         self._unplug()
         kubelets.end_tree(self.nodes[NODE])
-        for top in cgroups.hierarchies():
-            for group in (top / self.net.tag / NODE).glob("*/"):
-                cgroups.remove(f"{self.net.tag}/{NODE}/{group.name}")
+        # In cgroup v2, no process can join the group again, because systemd-nspawn has enabled controllers for its children.
+        cgroups.remove(f"{self.net.tag}/{NODE}")
+        cgroups.make(f"{self.net.tag}/{NODE}")

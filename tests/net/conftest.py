@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Exit code 77, which meson counts as "skipped", when not a single test could run."""
+"""Tests with real traffic in network namespaces."""
 import pytest
 
-from lab import lan, netns
+from lab import lan, netns, tiers
 
 
-def pytest_sessionstart():
-    reason = netns.missing()
-    if reason:
-        print(f"skipped: {reason}")
-        pytest.exit(reason, returncode=77)
+def pytest_itemcollected(item):
+    tiers.default(item, pytest.mark.ci)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def net_prerequisites():
+    if reason := netns.missing():
+        pytest.skip(reason)
 
 
 @pytest.fixture

@@ -37,6 +37,7 @@ def holds(site, name):
     return len(re.findall(r"elements = { (?:tcp|6) timeout \d+s", site.net.run(name, "nft", "list", "sets"))) == 2
 
 
+@pytest.mark.quick("Connections survive a power loss")
 def test_connections_survive_two_deaths(site):
     active, quiet = protected(site, 100), site.open_through("oak", 3)
     half_closed = site.open_through("oak", 1)

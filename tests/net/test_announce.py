@@ -638,7 +638,7 @@ def test_groups_fill_more_sockets(lan):
     """With little option memory one socket holds few memberships; more are opened."""
     before = lan.run("node", "cat", "/proc/sys/net/core/optmem_max", check=False)
     if not before.strip().isdigit():
-        pytest.skip("net.core.optmem_max cannot be set in a namespace")
+        pytest.skip("not applicable: net.core.optmem_max cannot be set in a namespace")
     lan.run("node", "sysctl", "-qw", "net.core.optmem_max=2048")
     tool = Tool(lan, "node")
     addresses = [str(ipaddress.IPv6Address("2001:db8:5::") + i) for i in range(20, 220)]

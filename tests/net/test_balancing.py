@@ -396,9 +396,10 @@ int open(const char *path, int flags, int mode) { return open64(path, flags, mod
 """
 
 
+@pytest.mark.unsanitized
 def test_a_node_with_ipvs_does_not_balance(idle, tmp_path):
     if is_sanitizer_build() or is_static_build():
-        pytest.skip("the sanitizers want to be loaded first, and a static program loads no library")
+        pytest.skip("not applicable: the sanitizers want to be loaded first, and a static program loads no library")
     library = str(tmp_path / "ipvs.so")
     subprocess.run(["gcc", "-shared", "-fPIC", "-x", "c", "-", "-o", library], input=IPVS_SETTING, text=True, check=True)
     for name in NODES:

@@ -429,7 +429,7 @@ def test_echo_with_frr(cable):
     until(lambda: tool.view("a")["echo_in"] > 20, PATIENCE, "echoes come back")
     until(lambda: frr.counters()["echo-packet-output"] > 0 or frr.counters()["session-down"] > 0, PATIENCE, "an echo of FRR, or its loss")
     if frr.counters()["echo-packet-output"] == 0:
-        pytest.skip("this release of FRR sends no IPv4 echo packets, and misses them then, also beside another FRR")
+        pytest.skip("not applicable: this release of FRR sends no IPv4 echo packets, and misses them then, also beside another FRR")
     until(lambda: frr.counters()["echo-packet-input"] > 20, PATIENCE, "those of the peer too")
     assert tool.no_events() and frr.counters()["session-down"] == 0
     # The peer stops looping back echo packets, but still sends control packets.

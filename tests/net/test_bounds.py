@@ -207,6 +207,7 @@ def test_failing_probes_of_one_host(net, hosts):
             until(lambda: is_settled(24 + only_on_elm), PATIENCE, "working Services back on oak")
 
 
+@pytest.mark.unsanitized
 @pytest.mark.parametrize("count, namespace, length", [(65536, "default", 7), (32768, "n" * 44, 63)], ids=["count", "size"])
 def test_services_without_pins(hosts, count, namespace, length):
     """A Service takes 21 bytes besides its namespace and name. The first 16 names are shorter, to make room for the header."""

@@ -85,6 +85,8 @@ def test_status_while_another_node_blocks_forwarding(idle):
     assert "connection forwarding: active" not in until(status, PATIENCE, "elm can forward, and knows that fir cannot")
 
 
+@pytest.mark.threads
+@pytest.mark.quick("Connections survive a move")
 def test_connections_survive_several_moves(idle):
     site = idle
     for name, loose in zip(NODES, (0, 1, 0), strict=True):
@@ -140,6 +142,7 @@ def test_the_entry_node_may_change_its_mac_address(site):
     assert broken(connections) == 0
 
 
+@pytest.mark.threads
 def test_a_silent_node_keeps_its_connections_and_a_dead_one_does_not(site):
     def plug_in():
         time.sleep(1)  # the length of the outage
@@ -470,6 +473,7 @@ def test_a_change_of_ciliums_mode_is_noticed(idle):
     idle.until_active()
 
 
+@pytest.mark.threads
 def test_drain_waits_for_the_connections_of_the_node(site, tmp_path):
     def drain(*flags):
         return site.net.popen("client", binary(), "drain", "oak", "--kubeconfig", f"{site.net.folder}/kubeconfig", *flags,

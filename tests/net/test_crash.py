@@ -13,6 +13,8 @@ from lab.folder import PATIENCE, binary
 from lab.netns import until
 from lab.one_daemon import ROLES, Site
 
+pytestmark = pytest.mark.plain
+
 NO_CORE = ("prlimit", "--core=0")
 NO_SANITIZER = {"ASAN_OPTIONS": "handle_abort=0"}
 

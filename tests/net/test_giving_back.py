@@ -77,6 +77,7 @@ def until_liberal(site, connections, idle, others):
     until(is_reached, 90, "window checks", step=0.5)
 
 
+@pytest.mark.quick("A node that only seemed dead gets its connections back")
 def test_a_false_death_leaves_no_trace(site):
     """The Pod's node is then silent for longer than its peers wait, which resets the connections that it still has.
     Meanwhile, it may declare oak dead and adopt them again."""

@@ -47,6 +47,7 @@ def switch_off(site, name="oak", to="elm"):
     site.cut(name)
 
 
+@pytest.mark.quick("Connections survive a drain")
 def test_the_node_can_be_switched_off_and_come_back(site, tmp_path):
     (tmp_path / "kubectl").write_text(f"#!/bin/sh\nexec {binary()} status -o json --control-socket {site.socket_path('oak')}\n")
     (tmp_path / "kubectl").chmod(0o755)

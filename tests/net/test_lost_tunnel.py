@@ -52,6 +52,7 @@ def test_the_tunnel_is_replaced_before_the_speaker_looks(site):
     assert_survival(site, connections)
 
 
+@pytest.mark.quick("A node that only seemed dead gets its connections back")
 def test_an_entry_that_outlives_the_tunnel_is_not_claimed(site):
     """A give-back recreates the entries of busy connections. Linux does not count those as masqueraded."""
     connections = protected(site)

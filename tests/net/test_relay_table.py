@@ -16,6 +16,8 @@ from lab.folder import NODES
 from lab.forwarding import VIPS, verified
 from lab.spread import Spread
 
+pytestmark = pytest.mark.plain
+
 EXPECTED = pathlib.Path(__file__).with_name("expected")
 HEAD = """\
 # The relay table of a node with two peers, with UDP forwarding and connection protection. ../test_relay_table.py writes this file.
@@ -50,6 +52,7 @@ def reloaded(site, listing):
     return site.net.run("client", "nft", "--stateless", "list", "ruleset")
 
 
+@pytest.mark.quick("The kernel gets the expected forwarding rules")
 @pytest.mark.parametrize("k, family", [(0, "ip"), (1, "ip6")], ids=["ipv4", "ipv6"])
 def test_the_table_is_as_expected(site, k, family):
     [name] = re.findall(rf"^table {family} (steellb_relay_\w+)", site.net.run(NODES[0], "nft", "list", "tables"), re.MULTILINE)

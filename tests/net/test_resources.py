@@ -146,6 +146,7 @@ def test_incomplete_gossip_messages_share_an_allowance(site, source, per_node):
     assert site.logged("gossip messages have too many bytes") and not select.select([small], [], [], 0)[0]
 
 
+@pytest.mark.plain
 def test_hosts_without_credentials_add_less_than_8_mib(site):
     before = site.peak_kib()
     for size, is_refused in ((255 << 10, False), (264 << 10, True)):

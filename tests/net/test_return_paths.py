@@ -43,6 +43,7 @@ def test_a_restart_and_a_drain(site):
     assert (unheard(listening), broken(talking, 20000)) == (0, 0)
 
 
+@pytest.mark.quick("Replies keep their return path through a power loss")
 def test_a_power_loss(site):
     talking, listening = open_through(site, "oak")
     count = len(talking + listening)

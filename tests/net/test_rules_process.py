@@ -18,7 +18,8 @@ from lab.forwarding import Site, broken
 from lab.netns import until
 from lab.programs import only_child, rules_process
 
-pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))
+pytestmark = [pytest.mark.plain,
+              pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))]
 needs_root = pytest.mark.skipif(os.geteuid() != 0 or "4294967295" not in pathlib.Path("/proc/self/uid_map").read_text(),
                                 reason="needs other users")
 

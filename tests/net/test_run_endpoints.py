@@ -95,6 +95,7 @@ def make_web(net):
     web.end()
 
 
+@pytest.mark.threads
 def test_address_leaves_an_endpoint_that_is_not_ready(web):
     owner = web.owner()
     assert web.ask() == owner
@@ -188,6 +189,7 @@ def test_a_saved_ruleset_loads(net):
     web.end()
 
 
+@pytest.mark.threads
 def test_a_udp_flow_follows_the_endpoints(net):
     """It begins before its port has a rule."""
     def receivers():
@@ -210,6 +212,7 @@ def test_a_udp_flow_follows_the_endpoints(net):
     web.end()
 
 
+@pytest.mark.plain
 def test_refused_probes_use_no_memory(net):
     """A sanitizer keeps freed memory, and reports a leak at the exit instead."""
     def anonymous_kib():

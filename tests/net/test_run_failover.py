@@ -9,6 +9,8 @@ from lab.folder import EXCLUDE_LABEL, NODES, PATIENCE, endpoints, l2_advertiseme
 from lab.lan import ETH_P_IPV6, Ear
 from lab.netns import until
 
+pytestmark = pytest.mark.plain
+
 VIP, VIP6 = "198.18.0.10", "2001:db8::a:10"
 
 
@@ -59,6 +61,7 @@ def remove(cluster, name):
     cluster.folder.remove(f"node-{name}.yaml")
 
 
+@pytest.mark.quick("A Layer 2 IP moves to another node")
 @pytest.mark.parametrize("lose", [mark_unavailable, mark_excluded, remove])
 def test_lost_and_returned(web, lose):
     first = owner_of(web)
@@ -132,6 +135,7 @@ def test_node_without_object(cluster):
     cluster.until_answered(VIP, "oak")
 
 
+@pytest.mark.quick("Readiness decides who answers ARP, without an API server")
 @pytest.mark.parametrize("conditions, counts", [
     ({"ready": True}, True),
     ({"ready": True, "serving": False}, True),  # publishNotReadyAddresses

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`steellb run --peers` with the default of --fast-detect: a failure, a port that is closed or taken, a stall, a restart, and heartbeats
-from a host without the key. bench/fast_detect.py measures the times."""
+from a host without the key. bench/clients.py measures the times."""
 import contextlib
 import signal
 import socket

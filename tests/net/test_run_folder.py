@@ -375,6 +375,7 @@ def test_end(oak, number):
 # --- rapid edits ---
 
 
+@pytest.mark.threads
 def test_many_edits(oak):
     """200 files renamed into place as fast as it goes, with the last one in force."""
     before = status_of(oak)["readings"]
@@ -391,6 +392,7 @@ def test_many_edits(oak):
     assert withdrawals(oak) == 0
 
 
+@pytest.mark.threads
 def test_services_come_and_go(oak):
     for _ in range(100):
         put_dns(oak)

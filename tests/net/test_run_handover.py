@@ -9,6 +9,8 @@ from lab import lan
 from lab.folder import EXCLUDE_LABEL, NODES, PATIENCE, Process, endpoints, l2_advertisement, node, pool, service
 from lab.netns import until
 
+pytestmark = pytest.mark.plain
+
 AT = {name: f"198.18.1.{i + 1}" for i, name in enumerate(NODES)}
 PEERS = ["--peers", ",".join(AT.values())]
 FIRST = ipaddress.IPv4Address("198.18.16.0")

@@ -8,6 +8,8 @@ from lab.folder import Folder, Process, endpoints, l2_advertisement, node, pool,
 from lab.lan import Ear, Wire, add_client_addresses, build_cable
 from lab.netns import mac_bytes
 
+pytestmark = pytest.mark.plain
+
 VIP = "198.18.0.10"
 NEW_MAC = "02:00:00:00:00:77"
 

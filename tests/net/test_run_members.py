@@ -2,7 +2,7 @@
 """`steellb run --peers`: failover when nodes fail, leave, freeze or lose a link.
 
 Every node has two interfaces: eth0 on the LAN of the addresses, eth1 on a network of its own for gossip and heartbeats. The
-times that are asserted are bounds that no working version misses, not performance; bench/fast_detect.py measures.
+times that are asserted are bounds that no working version misses, not performance; bench/clients.py measures.
 """
 import signal
 import socket
@@ -18,7 +18,7 @@ ETH_P_ARP = 0x0806
 VIP = "198.18.0.10"
 BURST = 20  # frames: five rounds, each of a request and a reply on both interfaces
 
-pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip",))), reason=str(netns.missing(tools=("ip",))))
+pytestmark = [pytest.mark.plain, pytest.mark.skipif(bool(netns.missing(tools=("ip",))), reason=str(netns.missing(tools=("ip",))))]
 
 
 class Nodes:

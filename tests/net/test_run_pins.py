@@ -390,10 +390,11 @@ def fill_with_oak(folder):
 SLOW_DISK = "#include <unistd.h>\nint fsync(int fd) { (void)fd; sleep(2); return 0; }\n"
 
 
+@pytest.mark.unsanitized
 def test_run_on_a_slow_disk(web, tmp_path):
     """Addresses are answered for while the file is written."""
     if is_sanitizer_build() or is_static_build():
-        pytest.skip("the sanitizers want to be loaded first, and a static program loads no library")
+        pytest.skip("not applicable: the sanitizers want to be loaded first, and a static program loads no library")
     library, unfinished = str(tmp_path / "slow.so"), web.folder.of(".pins.yaml.new")
     subprocess.run(["gcc", "-shared", "-fPIC", "-x", "c", "-", "-o", library], input=SLOW_DISK, text=True, check=True)
     web.processes["oak"] = Process(web.net, "oak", web.folder.path, "--pin", prefix=("env", "LD_PRELOAD=" + library)).ready()

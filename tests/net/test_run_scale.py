@@ -13,6 +13,8 @@ from lab.lan import arp_fields, request
 from lab.netns import InNamespace, until
 from lab.turns import Turns, samples
 
+pytestmark = pytest.mark.unsanitized
+
 COUNT = 2000
 FIRST = ipaddress.IPv4Address("198.18.16.0")
 POOLS = 8

@@ -18,6 +18,7 @@ def make_site(net):
         yield s
 
 
+@pytest.mark.plain
 @pytest.mark.parametrize("role", ROLES)
 @pytest.mark.parametrize("flags, count", [((), 1), (("--seccomp=false",), 0), (("--seccomp=true",), 1)])
 def test_the_flag(site, role, flags, count):
@@ -28,6 +29,7 @@ def test_the_flag(site, role, flags, count):
     site.stop()
 
 
+@pytest.mark.plain
 @pytest.mark.parametrize("role", WITH_API_SERVER)
 @pytest.mark.parametrize("flags, lines", [((), 1), (("--seccomp=false",), 0)])
 def test_a_credential_plugin_runs_without_the_filter(site, role, flags, lines):
@@ -46,6 +48,7 @@ def test_a_credential_plugin_runs_without_the_filter(site, role, flags, lines):
         ("warn", "the seccomp filter is off, because the kubeconfig uses a credential plugin", "sh")]
 
 
+@pytest.mark.plain
 @pytest.mark.parametrize("role", WITH_API_SERVER)
 @pytest.mark.parametrize("source", ["hosts", "dns"])
 def test_an_api_server_with_a_host_name(site, role, source):
@@ -60,6 +63,7 @@ def test_an_api_server_with_a_host_name(site, role, source):
     site.stop()
 
 
+@pytest.mark.plain
 def test_run_writes_and_replaces_its_pins(site):
     def has_pinned(name):
         return os.path.exists(site.folder.of("pins.yaml")) and f'"{name}"' in site.folder.read("pins.yaml")
@@ -72,6 +76,7 @@ def test_run_writes_and_replaces_its_pins(site):
     site.stop()
 
 
+@pytest.mark.plain
 def test_each_child_of_respawn_has_one_filter(site):
     site.start("run", "--respawn")
     site.until_working()

@@ -19,7 +19,8 @@ FAMILY = {"IPv4": socket.AF_INET, "IPv6": socket.AF_INET6}
 DROP = "table netdev deaf { chain in { type filter hook ingress device eth0 priority 0; policy drop; }; }"
 DROP_AT_SWITCH = "table bridge deaf {{ chain out {{ type filter hook postrouting priority 0; oifname {} drop; }}; }}"
 
-pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))
+pytestmark = [pytest.mark.plain,
+              pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))]
 
 
 class Site:

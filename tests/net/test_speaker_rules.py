@@ -21,6 +21,7 @@ from lab.speaker_pair import AT, PODS, RULES, SpeakerPair
 pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))
 
 
+@pytest.mark.threads
 def test_the_firewall_reloads(net):
     with SpeakerPair(net) as pair:
         pair.put({"web": "198.18.64.1"})

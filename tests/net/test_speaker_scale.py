@@ -13,6 +13,8 @@ from lab.netns import ENV, InNamespace, until
 from lab.speaker_pair import RULES, SpeakerPair
 from lab.turns import Turns, samples
 
+pytestmark = pytest.mark.unsanitized
+
 COUNT = 10000
 FIRST = ipaddress.IPv4Address("198.18.64.0")
 

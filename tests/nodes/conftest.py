@@ -1,17 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Exit code 77, which run-tests counts as "skipped", when the machine cannot run nodes."""
+"""Tests on real kubelets."""
 import pytest
 
-from lab import runtime
+from lab import runtime, tiers
 from lab.kubelets import Lab
 
-MODULES = ("kube", "kubectl", "metallb", "metallb-chart")  # tests that need an older MetalLB are skipped without it
+
+def pytest_itemcollected(item):
+    tiers.default(item, pytest.mark.full)
 
 
-def pytest_sessionstart():
-    if missing := runtime.missing() or runtime.fetch(MODULES):
-        print(f"skipped: {missing}")
-        pytest.exit(missing, returncode=77)
+@pytest.fixture(scope="session", autouse=True)
+def nodes_prerequisites():
+    if reason := runtime.missing():
+        pytest.skip(reason)
 
 
 @pytest.fixture(scope="session")

@@ -28,7 +28,7 @@ WAY_BACK = {"apiVersion": FRR_API, "kind": "FRRConfiguration", "metadata": {"nam
             "spec": {"bgp": {"routers": [{"asn": MY_AS, "neighbors": [
                 {"address": CLIENT, "asn": ROUTER_AS, "port": 179, "connectTime": "1s", "bfdProfile": "usual",
                  "toReceive": {"allowed": {"mode": "all"}}}]}], "bfdProfiles": [{"name": "usual", "detectMultiplier": 10}]}}}
-slow = pytest.mark.skipif(not os.environ.get("EVERY_WAY"), reason="takes minutes; set EVERY_WAY=1")
+slow = pytest.mark.skipif(not os.environ.get("EVERY_WAY"), reason="not applicable: takes minutes; set EVERY_WAY=1")
 
 
 @pytest.fixture

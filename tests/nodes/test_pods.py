@@ -16,6 +16,8 @@ from lab.pages import ROOT, blocks, first_pool
 from lab.prober import HttpProber, Prober
 from lab.programs import PATIENCE
 
+pytestmark = pytest.mark.ci
+
 INSTALL = ROOT / "docs" / "install.md"
 
 

@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from lab import programs, runtime
+from lab import programs, runtime, tiers
 from lab.peers import Bird
 
 # The lab, the mode of kube-proxy, and values for the plugin's chart.
@@ -20,11 +20,14 @@ if os.environ.get("EVERY_WAY"):
 MODULES = "kube", "kubectl", "metallb-chart"
 
 
-def pytest_sessionstart():
-    """Exit code 77, which run-tests counts as "skipped", when the machine cannot run nodes."""
-    if missing := runtime.missing() or Bird.missing() or runtime.fetch(MODULES):
-        print(f"skipped: {missing}")
-        pytest.exit(missing, returncode=77)
+def pytest_itemcollected(item):
+    tiers.default(item, pytest.mark.plugins)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def plugins_prerequisites():
+    if reason := runtime.missing() or Bird.missing() or runtime.fetch(MODULES):
+        pytest.skip(reason)
 
 
 @contextlib.contextmanager

@@ -111,25 +111,25 @@ def test_status_and_explain_say_whether_connections_are_forwarded(served):
 
 def test_open_connections_survive_moves(served):
     if not served.lab.proxy_mode:
-        pytest.skip("connections are not forwarded with Cilium")
+        pytest.skip("not applicable: connections are not forwarded with Cilium")
     served.check_moves()
 
 
 def test_drained_nodes_can_reboot(served):
     if not served.lab.proxy_mode:
-        pytest.skip("connections are not forwarded with Cilium")
+        pytest.skip("not applicable: connections are not forwarded with Cilium")
     served.check_reboots()
 
 
 def test_open_connections_survive_deaths(served):
     if not served.lab.proxy_mode:
-        pytest.skip("connections are not forwarded with Cilium")
+        pytest.skip("not applicable: connections are not forwarded with Cilium")
     served.check_deaths()
 
 
 def test_services_with_different_pods_share_an_ip(served):
     if not served.lab.proxy_mode:
-        pytest.skip("connections are not forwarded with Cilium")
+        pytest.skip("not applicable: connections are not forwarded with Cilium")
     served.check_steering()
 
 

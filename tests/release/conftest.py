@@ -5,8 +5,12 @@ import subprocess
 
 import pytest
 
-from lab import tested_release
+from lab import tested_release, tiers
 from lab.registry import Registry
+
+
+def pytest_itemcollected(item):
+    tiers.default(item, pytest.mark.release)
 
 
 @pytest.fixture(scope="session")

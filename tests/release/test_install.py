@@ -17,6 +17,8 @@ from lab.programs import PATIENCE, ROOT
 from lab.registry import Registry
 from lab.releases import clone, git, make, run
 
+pytestmark = pytest.mark.install
+
 
 @pytest.fixture(scope="module")
 def tree(tmp_path_factory):

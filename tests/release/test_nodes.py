@@ -28,6 +28,8 @@ from lab.prober import HttpProber
 from lab.programs import PATIENCE
 from lab.registry import Registry
 
+pytestmark = pytest.mark.upgrade
+
 BY_LAYER_2 = [f"192.0.2.{240 + i}" for i in range(4)]  # each node is elected for one at least
 BY_BGP = "198.18.200.1"
 MY_AS, ROUTER_AS = 64512, 64513

@@ -11,6 +11,8 @@ from lab.netns import until
 from lab.pages import blocks, first_pool
 from lab.programs import PATIENCE
 
+pytestmark = pytest.mark.install
+
 # The last step of `make install`, with the patience as its argument.
 WAIT = f"""import importlib.machinery, sys
 sys.path.insert(0, "{ROOT}/tools")

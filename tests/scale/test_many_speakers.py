@@ -17,7 +17,8 @@ from lab.folder import ask, node
 from lab.forwarding import broken, readable, verified
 from lab.netns import InNamespace, until
 
-pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))
+pytestmark = [pytest.mark.release,
+              pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))]
 
 FIRST, LIMIT, NODES, SERVICES = 100, 128, 130, 130
 UNAVAILABLE = NODES // 10  # at a time, during the rolling restart

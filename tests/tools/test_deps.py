@@ -11,7 +11,7 @@ import pytest
 from lab.netns import until
 
 TOOLS = pathlib.Path(__file__).resolve().parents[2] / "tools"
-GROUPS = ("build", "demo", "suites", "peers")
+GROUPS = ("build", "demo", "quick", "suites", "peers")
 LACKS_JANSSON = 'case "$*" in *jansson*) exit 1; esac'
 
 

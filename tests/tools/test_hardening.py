@@ -8,6 +8,8 @@ import pytest
 
 from tree import ROOT
 
+pytestmark = pytest.mark.ci
+
 BINARY = os.environ.get("STEELLB", str(ROOT / "build" / "src" / "steellb"))
 
 
@@ -56,7 +58,7 @@ def test_branch_protection():
                     "AArch64": b"\x3f\x23\x03\xd5"}  # paciasp: signs the return address
     machine = re.search(r"Machine:.* (\S+)", readelf("--file-header"))[1]
     if machine not in instructions:
-        pytest.skip("amd64 and arm64 only")
+        pytest.skip("not applicable: amd64 and arm64 only")
     with open(BINARY, "rb") as file:
         assert file.read().count(instructions[machine]) > 100
 

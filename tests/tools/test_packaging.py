@@ -27,6 +27,7 @@ def test_the_tests_need_cmocka(meson, tmp_path):
     assert done.returncode != 0 and 'Dependency "cmocka" not found' in done.stdout
 
 
+@pytest.mark.portability
 def test_installs_the_program_and_its_manual_without_cmocka(meson, tmp_path):
     build, usr = tmp_path / "build", tmp_path / "package" / "usr"
     for args in (("setup", "--prefix=/usr", "-Dtests=false", "-Doptimization=0", "-Ddebug=false", build, ROOT),

@@ -9,6 +9,8 @@ import pytest
 
 from tree import ROOT, write
 
+pytestmark = pytest.mark.ci
+
 DAEMON = r"""
 #include <pthread.h>
 #include <signal.h>
@@ -70,6 +72,7 @@ def daemon():
     yield program
     finish([program])
 
+@pytest.mark.ci
 def test_starts(daemon):
     daemon.until_log("started")
 """

@@ -4,7 +4,11 @@ import json
 import shutil
 import subprocess
 
+import pytest
+
 from tree import ROOT
+
+pytestmark = pytest.mark.ci
 
 TOOL, LIST, PROFILE = "tools/seccomp-profile", "src/system/net/syscall_list.c", "deploy/image/seccomp.json"
 

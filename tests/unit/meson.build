@@ -79,14 +79,16 @@ wrapped_time = declare_dependency(link_args: '-Wl,--wrap=time')
 run_tap = find_program('run-tap')
 tap_env = {'CMOCKA_MESSAGE_OUTPUT': 'TAP', 'KUBECONFIGS': meson.current_source_dir() / 'system/kube/kubeconfigs'}
 # Sanitizers take ten times as long. `make test-slow` runs these tests with 1,000 nodes.
-tap_env += {'CROWD_NODES': sanitized ? '100' : '250'}
+tap_env += {'USUAL_CROWD_NODES': sanitized ? '100' : '250'}
 
-# With sanitizers, these simulations take minutes, so they are part of `make test-slow`. tests/sim runs the same code.
-long_runs = ['gossip/gossip_crowd', 'heartbeat/detector', 'heartbeat/detector_auto', 'heartbeat/heartbeat_cluster']
+# A test is part of `make test` (the suite `quick`), unless its entry below names one of these suites:
+#   'ci'     It takes several seconds, so it is left to CI and `make check`.
+#   'long'   The same, but it takes minutes with sanitizers, so only `make test-slow` uses them. tests/sim runs the same code.
+#   'crowd'  `make test-slow` also runs it with 1,000 nodes.
 
 # --- programs ---
 
-foreach name, deps : {
+foreach name, entry : {
   'announce/announcer': [announce_node, status],
   'monitor/absent_nodes': [fake_hosts, monitor],
   'monitor/monitor': [fake_hosts, monitor],
@@ -143,12 +145,12 @@ foreach name, deps : {
   'base/timer': [base],
   'base/wire': [base],
   'bfd/bfd_fsm': [bfd],
-  'bfd/bfd_sim': [bfd],
+  'bfd/bfd_sim': [bfd, 'ci'],
   'bfd/bfd_wire': [bfd],
   'bgp/bgp_faults': [bgp_loopback],
   'bgp/bgp_fsm': [bgp_fsm_script],
   'bgp/bgp_fsm_agree': [bgp_fsm_script],
-  'bgp/bgp_fsm_pair': [bgp],
+  'bgp/bgp_fsm_pair': [bgp, 'ci'],
   'bgp/bgp_linger': [bgp_loopback],
   'bgp/bgp_next_hop': [bgp],
   'bgp/bgp_offer_fsm': [bgp_fsm_script],
@@ -171,8 +173,8 @@ foreach name, deps : {
   'config/usable': [config_world],
   'config/warnings': [config_world],
   'controller/controller_options': [controller],
-  'controller/guarantees': [controller_world],
-  'controller/invariants': [controller_world, plan],
+  'controller/guarantees': [controller_world, 'ci'],
+  'controller/invariants': [controller_world, plan, 'ci'],
   'controller/cached_json': [controller],
   'controller/l2_reports': [controller_world],
   'controller/node_lists': [controller_world],
@@ -188,11 +190,11 @@ foreach name, deps : {
   'decide/l2_election': [decide_fixture],
   'decide/l2_properties': [decide_fixture],
   'decide/l2_reach': [decide_fixture],
-  'decide/l2_released': [decide_fixture],
+  'decide/l2_released': [decide_fixture, 'ci'],
   'decide/decide_text': [decide_fixture],
   'decide/placement': [decide_fixture],
   'decide/several': [decide_fixture],
-  'decide/ranking': [decide_fixture],
+  'decide/ranking': [decide_fixture, 'ci'],
   'decide/routes': [decide_fixture],
   'decide/routes_properties': [decide_fixture],
   'decide/weights': [decide_fixture],
@@ -208,13 +210,13 @@ foreach name, deps : {
   'http/tls_flags': [http],
   'http/tls_identity': [http],
   'http/token_cache': [http],
-  'ipam/allocate': [ipam_builder],
+  'ipam/allocate': [ipam_builder, 'ci'],
   'ipam/assign': [ipam_builder],
   'ipam/converge': [ipam_builder],
   'ipam/count': [ipam_builder],
   'ipam/reserve': [ipam_builder],
   'ipam/set': [ipam_builder],
-  'ipam/settle': [ipam_builder],
+  'ipam/settle': [ipam_builder, 'ci'],
   'ipam/text': [ipam_builder],
   'kube/kube_config_state': [fake_clock, fake_client],
   'kube/kube_body': [kube],
@@ -224,7 +226,7 @@ foreach name, deps : {
   'kube/kube_events': [fake_client],
   'kube/kube_events_fsm': [kube],
   'kube/kube_exec': [kube],
-  'kube/kube_watch': [kube],
+  'kube/kube_watch': [kube, 'ci'],
   'kube/kube_h1_wire': [kube],
   'kube/kube_h2': [kube],
   'kube/kube_lease': [fake_client],
@@ -247,7 +249,7 @@ foreach name, deps : {
   'l2/arp_budget': [l2],
   'l2/arp_wire': [l2],
   'l2/l2_burst': [l2],
-  'l2/l2_guard': [whole['l2/fake_responders'], whole['net/fake_addr_filter'], fake_link, l2],
+  'l2/l2_guard': [whole['l2/fake_responders'], whole['net/fake_addr_filter'], fake_link, l2, 'ci'],
   'l2/exclude': [l2],
   'l2/ndp_responder': [l2],
   'l2/ndp': [l2],
@@ -258,14 +260,14 @@ foreach name, deps : {
   'manifest/manifest': [manifest],
   'manifest/manifest_cache': [wrapped_time, manifest],
   'health/health_fsm': [health],
-  'heartbeat/detector': [detector_crowd],
-  'heartbeat/detector_auto': [detector_crowd],
-  'gossip/gossip_cluster': [gossip_sim],
-  'gossip/gossip_crowd': [gossip_crowd],
+  'heartbeat/detector': [detector_crowd, 'long', 'crowd'],
+  'heartbeat/detector_auto': [detector_crowd, 'long'],
+  'gossip/gossip_cluster': [gossip_sim, 'ci'],
+  'gossip/gossip_crowd': [gossip_crowd, 'long', 'crowd'],
   'gossip/gossip_fsm': [gossip],
   'gossip/gossip_packet': [gossip],
   'gossip/gossip_parts': [gossip],
-  'gossip/gossip_seek': [gossip_sim],
+  'gossip/gossip_seek': [gossip_sim, 'ci'],
   'gossip/gossip_session': [fake_clock, gossip],
   'gossip/gossip_wire': [gossip],
   'membership/kernel_probes': [fake_clock, membership],
@@ -273,7 +275,7 @@ foreach name, deps : {
   'membership/membership': [fake_clock, membership],
   'membership/membership_options': [membership],
   'membership/peer_states': [membership],
-  'heartbeat/heartbeat_cluster': [heartbeat_sim],
+  'heartbeat/heartbeat_cluster': [heartbeat_sim, 'long'],
   'heartbeat/heartbeat_replay': [heartbeat_sim],
   'heartbeat/heartbeat': [fake_clock, heartbeat],
   'heartbeat/heartbeat_wire': [heartbeat],
@@ -355,10 +357,10 @@ foreach name, deps : {
   'speaker/diversion': [speaker],
   'speaker/gone_pods': [fake_kernel_probes, fake_clock, speaker],
   'speaker/orphan_flows': [speaker_bench, fake_kernel_probes, wrapped_relay, speaker],
-  'speaker/owners': [owner_sim, sim_net, speaker],
+  'speaker/owners': [owner_sim, sim_net, speaker, 'ci'],
   'speaker/pod_fate': [speaker],
   'speaker/pod_index': [speaker],
-  'speaker/speaker_feed': [speaker_bench, speaker_router, speaker],
+  'speaker/speaker_feed': [speaker_bench, speaker_router, speaker, 'ci'],
   'speaker/speaker_findings': [speaker_bench, speaker_router, whole['kube/fake_writes'], speaker],
   'speaker/response_memory': [whole['kube/fake_server'], whole['net/fake_clock'], whole['kube/fake_writes'], speaker],
   'speaker/report_pause': [speaker],
@@ -372,12 +374,24 @@ foreach name, deps : {
   'webhook/conversion_wire': [webhook],
   'webhook/webhook_certs': [webhook],
 }
+  deps = []
+  suites = []
+  foreach item : entry
+    if item in ['ci', 'long', 'crowd']
+      suites += item
+    else
+      deps += item
+    endif
+  endforeach
   program = executable(name.replace('/', '_'), folder_of[name.split('/')[0]] / 'test_' + name.split('/')[1] + '.c',
     dependencies: deps + [cmocka])
-  test(name, run_tap, args: program, suite: sanitized and name in long_runs ? 'long' : 'unit', protocol: 'tap', timeout: 120,
-    env: tap_env)
+  if suites == []
+    suites = ['quick']
+    quick_programs += program
+  endif
+  test(name, run_tap, args: program, suite: ['unit'] + suites, protocol: 'tap', timeout: 120, env: tap_env)
   if name == 'kube/kube_exec'
-    test(name + '_old_kernel', find_program('/usr/bin/python3', 'python3'), suite: 'unit',
+    test(name + '_old_kernel', find_program('/usr/bin/python3', 'python3'), suite: ['unit', 'quick'],
       args: [meson.project_source_root() / 'tests/lab/old_kernel.py', program])
   endif
 endforeach

@@ -1,21 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One browser and one cluster for all tests. Exit code 77, which run-tests counts as "skipped", when there can be no browser."""
+"""One browser and one cluster for all tests."""
 import contextlib
 
 import pytest
 
 import scene
-from lab import browser, netns, programs
+from lab import browser, netns, programs, tiers
 from lab.folder import Folder
 from lab.plane import build_lab
 from page import Page
 
 
-def pytest_sessionstart():
-    reason = browser.missing() or netns.missing(("ip",))
-    if reason:
-        print(f"skipped: {reason}")
-        pytest.exit(reason, returncode=77)
+def pytest_itemcollected(item):
+    tiers.default(item, pytest.mark.full)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def web_prerequisites():
+    if reason := browser.missing() or netns.missing(("ip",)):
+        pytest.skip(reason)
 
 
 @pytest.fixture(scope="session")

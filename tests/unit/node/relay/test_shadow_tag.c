@@ -13,6 +13,8 @@
 
 #include <cmocka.h>
 
+#include "cannot_run.h"
+
 static void no_two_speakers_get_the_same_tag(void **state)
 {
     struct shadow_tag second, third;
@@ -20,7 +22,7 @@ static void no_two_speakers_get_the_same_tag(void **state)
 
     (void)state;
     if (unshare(CLONE_NEWNET) < 0 && unshare(CLONE_NEWUSER | CLONE_NEWNET) < 0)
-        skip();
+        CANNOT_RUN("no network namespace");
     earlier_release = local_socket_listen("steellb-shadows-1");
     assert_int_equal(shadow_tag_reserve(&second), 0);
     assert_int_equal(second.number, 2);

@@ -23,6 +23,8 @@
 
 #include <cmocka.h>
 
+#include "cannot_run.h"
+
 /* The engine does not run for `ns`. Meanwhile, TCP delivers what either side has written. */
 static void stall(struct fixture *f, struct router *r, int64_t ns)
 {
@@ -371,7 +373,7 @@ static void test_password_changes(void **state)
 
     (void)state;
     if (!tcp_has_md5())
-        skip();
+        CANNOT_RUN("the kernel lacks TCP MD5");
     p.key.address = ip_v4(0x7f000003);
     p.fsm.dials = false;
     for (size_t i = 0; i < ARRAY_SIZE(passwords); i++) {

@@ -10,6 +10,8 @@
 
 #include <cmocka.h>
 
+#include "cannot_run.h"
+
 #include "../net/fake_clock.h"
 #include "base/log.h"
 #include "base/macro.h"
@@ -529,7 +531,7 @@ static void test_unmount(void **state)
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_true(WIFEXITED(status));
     if (WEXITSTATUS(status) == MOUNT_SKIPPED)
-        skip();
+        CANNOT_RUN("no mount namespace");
     assert_int_equal(WEXITSTATUS(status), MOUNT_OK);
 }
 

@@ -16,6 +16,8 @@
 
 #include <cmocka.h>
 
+#include "cannot_run.h"
+
 static uint64_t status_field(const char *name)
 {
     FILE *f = fopen("/proc/self/status", "re");
@@ -100,11 +102,20 @@ static int drop_all(void)
     return caps_drop(0, NULL, &err) < 0 ? 1 : holds_only(0);
 }
 
+/* Root of a user namespace or a container may lack the capabilities, or the other users. */
+static int try_other_user(void)
+{
+    const bool is_able = socket(AF_PACKET, SOCK_RAW, 0) >= 0 &&
+                         (status_field("CapPrm") & CAPS_BIT(CAP_SETPCAP)) != 0;
+
+    return is_able && setgid(65533) == 0 && setuid(65534) == 0 ? 0 : 1;
+}
+
 static void drops(void **state)
 {
     (void)state;
-    if (geteuid() != 0 || (status_field("CapPrm") & CAPS_BIT(CAP_NET_RAW)) == 0)
-        skip();
+    if (geteuid() != 0 || child_exit(try_other_user) != 0)
+        CANNOT_RUN("needs root with CAP_NET_RAW, and other users");
     assert_int_equal(child_exit(keep_raw), 0);
     assert_int_equal(child_exit(become_nobody), 0);
     assert_int_equal(child_exit(ask_for_too_much), 0);

@@ -31,6 +31,8 @@
 
 #include <cmocka.h>
 
+#include "cannot_run.h"
+
 #ifdef SYS_mmap2
 #    define MMAP SYS_mmap2
 #else
@@ -207,7 +209,7 @@ static int in_child(enum mode mode, body_fn body, const struct role *role, const
 static void skip_without_seccomp(void)
 {
     if (prctl(PR_GET_SECCOMP) < 0)
-        skip();
+        CANNOT_RUN("the kernel lacks seccomp");
 }
 
 /* --- the calls --- */

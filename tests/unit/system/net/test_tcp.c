@@ -18,6 +18,8 @@
 
 #include <cmocka.h>
 
+#include "cannot_run.h"
+
 enum { WAIT_MS = 10000, SHORT_MS = 200 };
 
 static const struct {
@@ -189,7 +191,7 @@ static void test_md5(void **state)
 {
     (void)state;
     if (!tcp_has_md5())
-        skip();
+        CANNOT_RUN("the kernel lacks TCP MD5");
     for (size_t i = 0; i < ARRAY_SIZE(md5_rows); i++) {
         struct tcp_how how = {.md5 = md5_rows[i].dialler, .ttl = 1};
         struct endpoint at;
@@ -218,7 +220,7 @@ static void test_md5_taken_away(void **state)
 
     (void)state;
     if (!tcp_has_md5())
-        skip();
+        CANNOT_RUN("the kernel lacks TCP MD5");
     listener = listen_at("127.0.0.1", &at);
     assert_int_equal(tcp_listen_md5(listener, at.ip, 0, "secret"), 0);
     assert_int_equal(tcp_listen_md5(listener, at.ip, 0, NULL), 0);
@@ -239,7 +241,7 @@ static void test_md5_key_too_long(void **state)
 
     (void)state;
     if (!tcp_has_md5())
-        skip();
+        CANNOT_RUN("the kernel lacks TCP MD5");
     listener = listen_at("127.0.0.1", &at);
     memset(key, 'k', sizeof(key) - 1);
     assert_int_equal(tcp_listen_md5(listener, at.ip, 0, key), -EINVAL);

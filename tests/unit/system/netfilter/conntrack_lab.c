@@ -3,6 +3,7 @@
 
 #include "base/fd.h"
 #include "base/ip_wire.h"
+#include "cannot_run.h"
 #include "net/attribute_wire.h"
 #include "net/tcp.h"
 #include "netfilter/conntrack.h"
@@ -523,10 +524,8 @@ void lab_begin(void **test)
     if (!state.has_tried)
         state.error = set_up();
     state.has_tried = true;
-    if (state.error < 0) {
-        print_message("# no network namespace with conntrack: %s\n", strerror(-state.error));
-        skip();
-    }
+    if (state.error < 0)
+        CANNOT_RUN("no network namespace with conntrack: %s", strerror(-state.error));
     lab = (struct conntrack_lab){lab.nl,
                                  family,
                                  f.client,

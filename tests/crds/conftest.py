@@ -1,0 +1,9 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests of the CRDs that need no API server."""
+import pytest
+
+from lab import tiers
+
+
+def pytest_itemcollected(item):
+    tiers.default(item, pytest.mark.ci)
