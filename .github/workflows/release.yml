@@ -20,6 +20,7 @@ env:
 jobs:
   test:
     strategy:
+      fail-fast: false
       matrix:
         target: [test-all, test-release]
     uses: ./.github/workflows/test.yml

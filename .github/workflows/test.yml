@@ -17,8 +17,29 @@ on:
 permissions:
   contents: read
 
+env:
+  TARGET: ${{ inputs.target || 'test-all' }}
+
 jobs:
+  list:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      suites: ${{ steps.list.outputs.suites }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - id: list
+        shell: bash
+        run: tools/run-tests "${TARGET#test-}" --list | jq -Rnr '"suites=\([inputs])"' >>"$GITHUB_OUTPUT"
+
   test:
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: ${{ fromJSON(needs.list.outputs.suites) }}
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     # A container, not sudo on the runner: the tests are written for the compilers and routers of Debian, and the image takes its
@@ -46,20 +67,32 @@ jobs:
           fetch-depth: 0 # the tests build earlier commits
           persist-credentials: false
       # tools/build-cluster names each directory by a hash of its inputs, so an older cache is safe to start from.
-      - name: Cache Kubernetes, MetalLB and the other Go programs
-        uses: actions/cache@v5
+      - name: Restore Kubernetes, MetalLB and the other Go programs
+        id: go
+        uses: actions/cache/restore@v5
         with:
           path: ~/.cache/steellb-tests/cluster-*
-          key: go-${{ inputs.target || 'test-all' }}-${{ hashFiles('tools/build-cluster', 'tests/**/go.*', 'tests/**/*.go') }}
+          key: go-${{ hashFiles('tools/build-cluster', 'tests/**/go.*', 'tests/**/*.go') }}
           restore-keys: go-
-      - run: make "$TARGET"
+      # The tests of tools/rootless need user namespaces without CAP_SYS_ADMIN, which Ubuntu restricts.
+      - name: Allow user namespaces
+        if: runner.environment == 'github-hosted' && matrix.suite == 'tools'
+        run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
+      - run: make "$TARGET" SUITES="$SUITE"
         env:
-          TARGET: ${{ inputs.target || 'test-all' }}
+          SUITE: ${{ matrix.suite }}
+      - name: Save the Go programs from one suite that builds them all
+        if: matrix.suite == 'image' && steps.go.outputs.cache-hit != 'true'
+        uses: actions/cache/save@v5
+        with:
+          path: ~/.cache/steellb-tests/cluster-*
+          key: ${{ steps.go.outputs.cache-primary-key }}
       - uses: actions/upload-artifact@v7
         if: failure()
         with:
-          name: logs-${{ inputs.target || 'test-all' }}
+          name: logs-${{ env.TARGET }}-${{ matrix.suite }}
           path: |
             build/test-logs
+            build*/meson-logs
             build-fuzz/findings
           if-no-files-found: ignore
