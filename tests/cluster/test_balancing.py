@@ -40,7 +40,8 @@ class WithProxies(Balanced):
         """Returns when each node serves the Service if, and only if, it is one of them."""
         def serves(name, ip):
             command = ["nft", "list", "ruleset"] if self.mode == "nftables" else ["ip6tables-save" if ":" in ip else "iptables-save"]
-            return ip in self.net.run(name, *command)
+            # kube-proxy 1.34 keeps the empty chain of a removed endpoint until a later change. Its name has the IP.
+            return any(ip in line and line.split()[0] != "chain" for line in self.net.run(name, *command).splitlines())
         for api in self.proxy_apis.values():
             api.put("endpointslices", *self.slices(dict.fromkeys(nodes, 1)))
         until(lambda: all(serves(n, ip) == (n in nodes) for n in NODES for ip in self.pods[n]), 3 * PATIENCE, "the proxies", step=0.3)
