@@ -49,7 +49,7 @@ echo "chatter of apt"
 for word; do case $word in DPkg::Path=*) path=${word#*=}; esac; done
 case "$*" in
 *" update"*) eval "$UPDATE" ;;
-*--download-only*) ;;
+*--download-only*|*--simulate*) ;;
 *) eval "$INSTALL"; echo "installed router" >>status ;;
 esac"""
 POSTINST = """
