@@ -37,7 +37,8 @@ def install(package: str) -> pathlib.Path:
                 try:
                     asyncio.run(_fetch(part, package))
                 except Exception as reason:  # the library's exceptions have no common base class
-                    raise Cannot("%s cannot be had from %s: %s" % (package, CHANNEL, str(reason).split("\n")[0] or "no answer")) from reason
+                    cause = str(reason).split("\n")[0] or "no answer"
+                    raise Cannot(f"the download of {package} failed; check your access to {CHANNEL} and PyPI ({cause})") from reason
                 part.rename(folder)
     return folder
 
