@@ -34,6 +34,10 @@ def test_names_the_remedy_for_forbidden_user_namespaces(tmp_path, user, setting,
     assert done.returncode == 77 and "(refused)" in line and remedy in line and ("sudo" in line) == (user != 0)
 
 
+def test_the_command_knows_the_name_of_its_caller(tmp_path):
+    assert with_scripts(tmp_path, 1234, ip=REFUSES, unshare='echo "$LOGNAME"').stdout == "1234\n"
+
+
 def test_names_the_package_of_unshare(tmp_path):
     done = with_scripts(tmp_path, 0, ip=REFUSES)
     assert done.returncode == 77 and "Install util-linux" in done.stderr
