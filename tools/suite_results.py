@@ -79,14 +79,17 @@ def not_run(results: list[Result]) -> list[str]:
 
 
 def claims(results: list[Result]) -> list[str]:
-    """Says for each claim whether its tests passed, and why some did not run."""
-    lines = []
+    """Says for each claim whether its tests passed, and why some did not run. Claims with the same reasons are listed together."""
+    groups: dict[tuple[str, ...], tuple[list[str], list[Result]]] = {}
     for claim in sorted({result.claim for result in results} - {""}):
         own = [result for result in results if result.claim == claim]
         outcomes = {result.outcome for result in own if not result.reason.startswith("not applicable: ")}
         word = "FAILED" if FAILED in outcomes else "NOT RUN" if PASSED not in outcomes else "IN PART" if SKIPPED in outcomes else "passed"
-        lines += [f"  {word:8} {claim}.", *(" " * 13 + "not run: " + line for line in not_run(own))]
-    return lines
+        lines, members = groups.setdefault(tuple(sorted({gist(result) for result in own if result.outcome == SKIPPED})), ([], []))
+        lines.append(f"  {word:8} {claim}.")
+        members += own
+    return [line for _, (lines, members) in sorted(groups.items())
+            for line in (*lines, *(" " * 13 + "not run: " + reason for reason in not_run(members)))]
 
 
 def summary(results: list[Result], with_claims: bool) -> list[str]:

@@ -106,11 +106,12 @@ def test_the_report_of_an_earlier_run_is_not_read():
 
 def test_the_summary_says_what_was_proved():
     bodies = [("A", "pass"), ("B", "pass"), ("B", "assert 0"), ("C", "pytest.skip('no FRR')"),
-              ("D", "pass"), ("D", "pytest.skip('no nft')")]
+              ("D", "pass"), ("D", "pytest.skip('no nft')"), ("E", "pytest.skip('no FRR')")]
     text = "del pytestmark\n" + "".join(f"@pytest.mark.quick('{claim}')\ndef test_{i}(): {body}\n"
                                         for i, (claim, body) in enumerate(bodies))
-    assert [" ".join(line.split()) for line in summary(run(sample(text, has_peers=False)), True)[1:7]] == [
-        "passed A.", "FAILED B.", "NOT RUN C.", "not run: no FRR (test_3)", "IN PART D.", "not run: no nft (test_5)"]
+    assert [" ".join(line.split()) for line in summary(run(sample(text, has_peers=False)), True)[1:8]] == [
+        "passed A.", "FAILED B.", "NOT RUN C.", "NOT RUN E.", "not run: no FRR (test_3 and 1 more)",
+        "IN PART D.", "not run: no nft (test_5)"]
 
 
 @pytest.mark.parametrize("log, shown", [("1/9 Compiling\n2/9 Linking\n", " 2/9"), ("..s. [ 50%]\n.F", " (6 done)"), ("nodes...\n", "")])
