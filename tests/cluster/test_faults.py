@@ -358,6 +358,8 @@ def test_clock_jumps(plane, speakers, controllers, relay, tmp_path):
     replace(clock, "+0")
     fake = {"LD_PRELOAD": LIBFAKETIME[0], "FAKETIME_TIMESTAMP_FILE": str(clock), "FAKETIME_NO_CACHE": "1",
             "FAKETIME_DONT_FAKE_MONOTONIC": "1", "DONT_FAKE_MONOTONIC": "1"}
+    # Otherwise, ASan's allocator reads the clock while it holds a lock, and libfaketime can deadlock when it allocates at its first call.
+    fake["ASAN_OPTIONS"] = os.environ["ASAN_OPTIONS"] + ":allocator_release_to_os_interval_ms=-1"
     programs = start_both(speakers, controllers, lambda account: {**way(tmp_path, plane, account, server=relay.url), **fake})
     today = time.strftime("%Y-%m-%d", time.gmtime())
     replace(clock, "+1d")
