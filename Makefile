@@ -28,7 +28,7 @@ help:
 	@echo 'make publish       attach build/release to the tag on GitHub'
 	@echo 'make check         quick tests without root: unit tests, plan cases, command line, style'
 	@echo 'make test          the main tests, with real routers and a real API server; about five minutes'
-	@echo 'make test-all      also sanitizers, linters, MetalLB, Helm and kubelets; about an hour (root)'
+	@echo 'make test-all      also sanitizers, linters, MetalLB, Helm and kubelets; about 90 minutes (root)'
 	@echo 'make test-rest     test-all without the suites of make test'
 	@echo 'make test-ci       what .ci/run adds to make test (root)'
 	@echo 'make test-slow     other systems, compilers and libraries, kine, older Kubernetes and MetalLB, fuzzing, a soak (root)'
