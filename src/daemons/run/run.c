@@ -17,6 +17,7 @@
 #include "net/loop.h"
 #include "net/privileges.h"
 #include "net/syscall_filter.h"
+#include "netfilter/dnat_table.h"
 #include "netfilter/rules_process.h"
 #include "run/pin.h"
 #include "run/respawn.h"

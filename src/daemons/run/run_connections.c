@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "net/loop.h"
-#include "netfilter/dnat_rules.h"
+#include "netfilter/dnat_table.h"
 #include "plan/plan.h"
 #include "run/run_int.h"
 

@@ -5,7 +5,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timer.h"
-#include "netfilter/freeze_table.h"
 #include "relay/handoff_fsm.h"
 #include "relay/handoff_pace_fsm.h"
 #include "relay/handoff_post.h"

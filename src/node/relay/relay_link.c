@@ -3,8 +3,6 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "netfilter/relay_opened.h"
-#include "netfilter/rules_wire.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "net/interfaces.h"
-#include "netfilter/relay_round.h"
+#include "netfilter/rules_wire.h"
 #include "relay/relay_shares.h"
 
 struct relay_link {

@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "model/object.h"
-#include "netfilter/relay_table.h"
+#include "netfilter/relay_table_wire.h"
 #include "relay/relay_fsm.h"
 
 /* A Service with the policy Local that shares its IPs (decide/decide_sharing.h), or is balanced

@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "base/timer.h"
 #include "net/sysctl.h"
-#include "netfilter/conntrack.h"
+#include "netfilter/conntrack_wire.h"
 #include "relay/handoff_post.h"
 #include "relay/shadow_entry_fsm.h"
 #include "relay/shadow_peers.h"

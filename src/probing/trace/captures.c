@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "base/timer.h"
 #include "net/reverse_path.h"
-#include "netfilter/ip_forward_check.h"
+#include "net/sysctl.h"
 #include "trace/capture_socket.h"
 
 #include <stdlib.h>
@@ -71,14 +71,15 @@ static struct request *start(struct captures *all, const struct trace_message *m
 
 static void finish(struct request *r)
 {
-    CLEANUP(err_done) struct err err = {0};
     const struct captures_options *o = &r->all->options;
     struct capture_summary *s = &r->summary;
     struct route_reply route = {0};
 
     *s = capture_end(TAKE(r->capture), r->all->closer);
     s->is_next_hop = o->role_of(o->arg, r->ip) == CAPTURE_NEXT_HOP;
-    s->cannot_forward = ip_forward_check(r->ip.family, true, &err) < 0;
+    s->cannot_forward =
+        sysctl_is_off(r->ip.family == IP_V4 ? "/proc/sys/net/ipv4/ip_forward"
+                                            : "/proc/sys/net/ipv6/conf/all/forwarding");
     s->lacks_route = s->client.family != IP_NONE &&
                      !routes_ask(o->routes, &(struct route_question){.to = s->client}, &route);
     s->is_filtered = s->client.family == IP_V4 && !s->lacks_route &&

@@ -12,7 +12,7 @@
 #include <event2/event.h>
 
 #include "net/interfaces.h"
-#include "netfilter/address_table.h"
+#include "netfilter/address_sets.h"
 
 struct address_rules;
 

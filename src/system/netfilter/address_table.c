@@ -102,48 +102,20 @@ static struct name name_of(const char *word, enum ip_family family)
     return n;
 }
 
-/* Keys and values are described as in struct nft_set. */
-static const struct {
-    const char *name, *key, *value;
-    unsigned users; /* enum address_feature */
-} sets[ADDRESS_SETS] = {
-    [SET_HOST] = {"host", "t", "a", ADDRESS_PING},
-    [SET_ADDRESSES] = {"addresses", "a", NULL, ADDRESS_PING | ADDRESS_REFUSE},
-    [SET_PORTS] = {"ports", "atp", NULL, ADDRESS_REFUSE},
-    [SET_DIVERTED] = {"diverted", "atp", NULL, ADDRESS_DIVERT},
-    [SET_STICKY] = {"sticky", "atp", NULL, ADDRESS_DIVERT},
-    [SET_DIRECT] = {"direct", "atp", NULL, ADDRESS_DIVERT},
-    [SET_LIVE] = {"live", "atp", "ap", ADDRESS_DIVERT},
-    [SET_DEAD] = {"dead", "atpa", NULL, ADDRESS_DIVERT},
-    [SET_CLIENTS] = {"clients", "aatp", NULL, ADDRESS_DIVERT},
-};
-
-bool address_table_has_set(unsigned features, enum address_set set)
-{
-    return (features & sets[set].users) != 0;
-}
-
-void address_change_set_lengths(struct address_change *c)
-{
-    const char *value = sets[c->set].value;
-
-    c->key_len = (uint8_t)nft_fields_len(sets[c->set].key, c->family);
-    c->value_len = value != NULL ? (uint8_t)nft_fields_len(value, c->family) : 0;
-}
-
 static struct name set_name(enum address_set set, enum ip_family family, uint8_t slot)
 {
-    struct name n = name_of(sets[set].name, family);
+    struct name n = name_of(address_sets[set].name, family);
 
     if (slot > 0)
-        (void)snprintf(n.s, sizeof(n.s), "%s%d_%d", sets[set].name, (int)family, slot);
+        (void)snprintf(n.s, sizeof(n.s), "%s%d_%d", address_sets[set].name, (int)family, slot);
     return n;
 }
 
 static void put_set(struct nft_batch *b, enum address_set set, enum ip_family family, uint8_t slot)
 {
     const struct name name = set_name(set, family, slot);
-    struct nft_set s = {.name = name.s, .key = sets[set].key, .value = sets[set].value};
+    struct nft_set s = {
+        .name = name.s, .key = address_sets[set].key, .value = address_sets[set].value};
 
     if (set == SET_CLIENTS) {
         s.flags = NFT_SET_TIMEOUT | NFT_SET_EVAL;

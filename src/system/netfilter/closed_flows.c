@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "netfilter/closed_flows.h"
 
-#include "netfilter/conntrack.h"
 #include "netfilter/rules_process.h"
 
 #include <stdlib.h>

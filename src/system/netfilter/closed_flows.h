@@ -10,7 +10,7 @@
 
 #include "base/ip_list.h"
 #include "base/timer.h"
-#include "netfilter/held_sweep.h"
+#include "netfilter/rules_wire.h"
 
 struct held_watcher {
     /* Fills in the links, and the orphans as of now. It keeps the ownership of that array. */

@@ -5,10 +5,6 @@
 #include "net/netlink_socket.h"
 #include "netfilter/conntrack_wire.h"
 
-#define CONNTRACK_SYSCTL "/proc/sys/net/netfilter/nf_conntrack_"
-
-enum { CONNTRACK_SILENT_S = 3 };
-
 /* Calls `fn` with the message of each entry. Returns 0 or -errno. */
 int conntrack_each(netlink_fn fn, void *arg);
 

@@ -6,6 +6,9 @@
 #include "base/wire.h"
 #include "net/netlink_wire.h"
 
+#define CONNTRACK_SYSCTL "/proc/sys/net/netfilter/nf_conntrack_"
+
+enum { CONNTRACK_SILENT_S = 3 };
 enum { PROTOCOL_TCP = 6 };
 
 /* Where a client sends to, and the endpoint that gets its packets. */

@@ -5,7 +5,7 @@
 #include <event2/event.h>
 
 #include "base/mono.h"
-#include "netfilter/dnat_table.h"
+#include "netfilter/rules_wire.h"
 
 struct dnat_rules;
 

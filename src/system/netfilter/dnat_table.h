@@ -7,40 +7,7 @@
 #pragma once
 
 #include "base/err.h"
-#include "base/ip.h"
-
-struct mnl_socket;
-
-struct dnat_endpoint {
-    struct ip ip;
-    uint16_t port;
-    bool is_remote; /* on another node: it must answer through this one, so the client's address is
-                       replaced by ours */
-};
-
-/* Endpoints of the other family than the address are ignored. */
-struct dnat_rule {
-    struct ip ip;
-    uint16_t port;
-    uint8_t protocol; /* IPPROTO_TCP or _UDP */
-    const struct dnat_endpoint *endpoints;
-    size_t count; /* several: chosen by client address; 0: as if there were no rule */
-};
-
-/* The addresses of the node to which packets are relayed. IP_NONE: none of that family. */
-struct handover_target {
-    struct ip v4, v6;
-};
-
-/*
- * The kernel deletes the tables when the last copy of this socket is closed. It is opened before
- * any fork, so the rules outlive the rules process, and with --respawn also its parent. Without
- * NET_ADMIN, a process cannot send anything through its copy.
- */
-struct dnat_socket {
-    struct mnl_socket *nl; /* NULL: not open */
-    char table[32], handover_table[32], restart_table[32];
-};
+#include "netfilter/rules_wire.h"
 
 /*
  * Removes the table left by a killed process. `owner` identifies the table: it must be stable

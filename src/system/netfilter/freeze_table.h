@@ -10,8 +10,7 @@
 #pragma once
 
 #include "netfilter/flow_keys.h"
-
-enum { FREEZE_MS = 15000 }; /* a speaker that is killed at the worst moment restarts within it */
+#include "netfilter/rules_wire.h"
 
 /* Sets the set and the timeout of the keys. Returns 0 or -errno. */
 int freeze_table_add(struct mnl_socket *nl, const char *owner, struct flow_keys *k);

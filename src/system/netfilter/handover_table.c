@@ -20,7 +20,6 @@
 #include <linux/netfilter_ipv4.h>
 
 enum {
-    PROTOCOL_TCP = 6,
     TCP_SYN = 2,
     CT_STATES = 1 | 8, /* NF_CT_STATE_INVALID_BIT and that of IP_CT_NEW */
 };

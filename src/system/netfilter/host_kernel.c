@@ -29,12 +29,3 @@ void host_kernel_read_forwarding(struct host_kernel *k, bool firewall_accepts)
     set_limit(&k->v4.forwarding, ip_forward_check(IP_V4, firewall_accepts, &err), &err);
     set_limit(&k->v6.forwarding, ip_forward_check(IP_V6, firewall_accepts, &err), &err);
 }
-
-void host_kernel_done(struct host_kernel *k)
-{
-    free(k->v4.rules);
-    free(k->v4.forwarding);
-    free(k->v6.rules);
-    free(k->v6.forwarding);
-    *k = (struct host_kernel){0};
-}

@@ -14,7 +14,6 @@
 
 #define RELAY_OPENED_SET "opened"
 #define RELAY_UNNOTED "unnoted" /* counts the SYNs for which the set was full */
-enum { RELAY_OPENED_MS = 6000 };
 
 void relay_opened_put_objects(struct nft_batch *b, const struct relay_table *t);
 void relay_opened_put_closing(struct nft_batch *b,

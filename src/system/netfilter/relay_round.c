@@ -6,7 +6,7 @@
 #include "base/ip_wire.h"
 #include "base/mem.h"
 #include "net/tcp.h"
-#include "netfilter/node_proxy.h"
+#include "netfilter/node_proxy_rules.h"
 #include "netfilter/relay_balancing.h"
 #include "netfilter/relay_opened.h"
 #include "netfilter/relay_rule.h"

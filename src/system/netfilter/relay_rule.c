@@ -9,13 +9,6 @@
 #include <net/if_arp.h>
 #include <string.h>
 
-const char *relay_counter_name(enum relay_counter c)
-{
-    static const char *const names[RELAY_COUNTERS] = {"forwarded", "unknown", "dropped"};
-
-    return names[c];
-}
-
 /* --- matches --- */
 
 void relay_load_mac(struct nft_batch *b, enum relay_mac which)

@@ -208,3 +208,10 @@ bool relay_has_echo(const struct relay_echo *echoes, size_t count, const struct 
     }
     return false;
 }
+
+const char *relay_counter_name(enum relay_counter c)
+{
+    static const char *const names[RELAY_COUNTERS] = {"forwarded", "unknown", "dropped"};
+
+    return names[c];
+}

@@ -2,6 +2,8 @@
 /* The packets that the relay table handles, and the results that the kernel reports. Pure. */
 #pragma once
 
+#include <net/if.h>
+
 #include "base/ip.h"
 #include "base/wire.h"
 
@@ -24,6 +26,7 @@ enum relay_ttl {
 enum {
     RELAY_PEERS_MAX = 127,
     RELAY_LEASE_MS = 300000, /* the rules and the test results outlive the speaker by this long */
+    RELAY_OPENED_MS = 6000,  /* relay_opened.h notes a connection for this long */
 };
 enum { RELAY_TEST_MIN = 60, RELAY_TEST_MAX = 9216 }; /* bytes */
 enum { RELAY_TEST_PORT = 9 };                        /* discard */
@@ -48,6 +51,47 @@ struct relay_order {
     bool is_lost[RELAY_PEERS_MAX];   /* other nodes may have adopted its TCP connections */
 };
 
+enum { RELAY_NO_PEER = UINT8_MAX };
+enum { RELAY_BUCKETS = 1024 }; /* rounding changes a share of 2 % by less than a twentieth */
+/* So many consecutive buckets need only one element in the kernel if they have the same target. */
+enum { RELAY_BLOCK = 4, RELAY_BLOCKS = RELAY_BUCKETS / RELAY_BLOCK };
+
+struct relay_target {
+    uint8_t peer; /* an index below `awaited` in struct relay_order, or RELAY_NO_PEER */
+    bool keeps;   /* the target that the kernel already has takes precedence */
+};
+
+/* A steered port (relay_steering.h). It has one target on a shared IP, and several if balanced. */
+struct relay_port {
+    struct ip ip;
+    uint16_t port;
+    uint8_t protocol;
+    struct relay_target target;
+    /* NULL, or RELAY_BUCKETS values that replace `target.peer`. Each is below `awaited` in
+     * struct relay_order, or RELAY_NO_PEER. */
+    uint8_t *buckets;
+};
+
+struct relay_table {
+    char name[32]; /* the rules process sets it */
+    enum ip_family family;
+    char interface[IFNAMSIZ];
+    uint8_t mac[MAC_LEN];       /* of the interface */
+    const struct ip *addresses; /* the LoadBalancer IPs; those of the other family are skipped */
+    size_t address_count;
+    struct relay_port *ports; /* of this family; they have no effect with IPVS */
+    size_t port_count;
+    struct relay_order peers;
+    uint32_t hold_ms;        /* relay_fsm_hold_ms; not 0 */
+    uint32_t reset_ms;       /* relay_fsm_reset_ms */
+    bool forwards_udp;       /* relay_datagrams.h; it has no effect with IPVS */
+    bool notes_opened;       /* relay_opened.h */
+    uint16_t mtu, least_mtu; /* of the interface, and of any on this node */
+    bool adopts_connections; /* conntrack_adopts_connections; also set there */
+    bool has_ipvs;           /* kube-proxy uses it; also set there */
+    bool uses_tee;           /* in place of "dup"; only relay_table_write sets it */
+};
+
 /* Bits that say what a round does for one peer, or has seen of it. */
 enum relay_work {
     RELAY_TEST = 1,
@@ -56,6 +100,15 @@ enum relay_work {
     RELAY_FORGET = 8, /* delete the TCP flows that were learned at it */
     RELAY_SMALL = 16, /* the test has the least size */
 };
+
+enum relay_counter {
+    RELAY_FORWARDED, /* passed to the node that has the connection */
+    RELAY_UNKNOWN,   /* left to the local proxy, because no node has the connection */
+    RELAY_DROPPED,   /* by the rate limit, or during a hold */
+};
+enum { RELAY_COUNTERS = RELAY_DROPPED + 1 };
+
+const char *relay_counter_name(enum relay_counter c);
 
 /* Counters of the table that tell when peers must be tested. */
 struct relay_traffic {

@@ -5,7 +5,6 @@
 #include "net/reverse_path.h"
 #include "net/routes.h"
 #include "netfilter/return_places.h"
-#include "netfilter/return_policy.h"
 #include "netfilter/rules_process.h"
 
 #include <errno.h>
@@ -34,6 +33,16 @@ struct return_path {
 };
 
 /* --- the rules of the previous process --- */
+
+/* The packet mark of a gateway also matches the rules of routers. */
+static bool return_route_find(struct routes *routes, size_t place, enum ip_family family,
+                              struct route_reply *ret)
+{
+    const struct route_question q = {.to = routes_far_address(family),
+                                     .mark = return_packet_mark(place, true)};
+
+    return routes_ask(routes, &q, ret) && ret->table == RETURN_TABLE + place;
+}
 
 static void inherit(struct return_path *p, struct routes *routes)
 {

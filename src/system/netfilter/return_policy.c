@@ -13,7 +13,6 @@ enum {
     SUBNET_PRIORITY = 1789,
     MAIN_PRIORITY,
     WAY_PRIORITY,
-    FIRST_TABLE = 17900, /* of the way at place 0 */
     RULES_MAX = RETURN_WAYS_MAX * (RETURN_SUBNETS_MAX + 2),
     /* systemd-networkd deletes the routes and rules of other programs, except those with this. */
     PROTOCOL = RTPROT_KERNEL,
@@ -25,16 +24,6 @@ static uint8_t protocol_family(enum ip_family family)
 }
 
 /* --- routes --- */
-
-/* The packet mark of a gateway also matches the rules of routers. */
-bool return_route_find(struct routes *routes, size_t place, enum ip_family family,
-                       struct route_reply *ret)
-{
-    const struct route_question q = {.to = routes_far_address(family),
-                                     .mark = return_packet_mark(place, true)};
-
-    return routes_ask(routes, &q, ret) && ret->table == FIRST_TABLE + place;
-}
 
 static void begin_route(struct netlink_writer *w, uint16_t type, uint16_t flags, size_t place,
                         enum ip_family family)
@@ -48,7 +37,7 @@ static void begin_route(struct netlink_writer *w, uint16_t type, uint16_t flags,
         route.rtm_scope = RT_SCOPE_NOWHERE; /* any */
     }
     netlink_begin(w, type, flags, &route, sizeof(route));
-    netlink_put_u32(w, RTA_TABLE, FIRST_TABLE + (uint32_t)place);
+    netlink_put_u32(w, RTA_TABLE, RETURN_TABLE + (uint32_t)place);
 }
 
 /* An IPv4 route can have an IPv6 router, in RTA_VIA: struct rtvia, with the family in front. */
@@ -146,7 +135,7 @@ static void add_rules(struct rule_list *l, const struct return_way *way,
                       const struct return_link *link, size_t place)
 {
     const uint32_t mark = return_packet_mark(place, way->is_gateway), mask = mark | RETURN_MARKS;
-    const uint32_t table = FIRST_TABLE + (uint32_t)place;
+    const uint32_t table = RETURN_TABLE + (uint32_t)place;
     const struct prefix any = {.addr.family = l->family};
 
     for (size_t i = 0; i < link->subnet_count; i++)
@@ -164,7 +153,7 @@ static bool is_ours(const struct rule *r)
         return false;
     for (size_t i = 0; i < RETURN_WAYS_MAX; i++) {
         if (r->mark == return_packet_mark(i, false) || r->mark == return_packet_mark(i, true))
-            return r->table == RT_TABLE_MAIN || r->table == FIRST_TABLE + i;
+            return r->table == RT_TABLE_MAIN || r->table == RETURN_TABLE + i;
     }
     return false;
 }

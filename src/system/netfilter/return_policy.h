@@ -5,10 +5,6 @@
 #include "net/routes.h"
 #include "netfilter/return_link.h"
 
-/* The route that replies with the mark of that place take now, or false. It needs no privilege. */
-bool return_route_find(struct routes *routes, size_t place, enum ip_family family,
-                       struct route_reply *ret);
-
 /* Writes the route of a way. Unless it `replaces` one, an existing route stays, and there is no
  * event. Returns 0 or -errno. */
 int return_route_put(struct mnl_socket *nl, const struct return_way *way, size_t place,

@@ -2,12 +2,7 @@
 /* The part of return_path.h that runs in the rules process. All functions wait for the kernel. */
 #pragma once
 
-#include "netfilter/return_wish.h"
-
-struct return_state {
-    int error; /* -errno, unless it is transient. -EBUSY: another installation has the rules */
-    bool is_mark_used; /* by an ip rule of another program */
-};
+#include "netfilter/rules_wire.h"
 
 struct return_routes;
 

@@ -5,6 +5,7 @@
 #include "base/ip.h"
 
 enum { RETURN_FAMILIES = 2, RETURN_WAYS_MAX = 3 }; /* ways of each family */
+enum { RETURN_TABLE = 17900 };                     /* the routing table of place 0 */
 
 #define RETURN_MARKS 0x3000u /* the bits of a mark that are ours */
 

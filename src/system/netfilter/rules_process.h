@@ -6,8 +6,9 @@
  */
 #pragma once
 
+#include "base/err.h"
 #include "netfilter/rules_channel.h"
-#include "netfilter/rules_server.h"
+#include "netfilter/rules_wire.h"
 
 /*
  * Forks the process, unless the options allow no job. Call it before any secret is read and any

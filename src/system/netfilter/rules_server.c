@@ -3,12 +3,17 @@
 
 #include "base/fd.h"
 #include "base/hash.h"
+#include "netfilter/address_table.h"
 #include "netfilter/conntrack.h"
 #include "netfilter/flow_groups.h"
 #include "netfilter/handover_table.h"
+#include "netfilter/held_sweep.h"
+#include "netfilter/host_kernel.h"
 #include "netfilter/nat_anchor.h"
 #include "netfilter/nft.h"
-#include "netfilter/node_proxy.h"
+#include "netfilter/node_proxy_rules.h"
+#include "netfilter/relay_round.h"
+#include "netfilter/return_routes.h"
 #include "netfilter/shadow_kernel.h"
 
 #include <errno.h>

@@ -12,21 +12,6 @@ struct rules_board {
     const struct return_wish *(*get)(struct rules_board *b, struct arena *a);
 };
 
-/* What the rules process may do. This is fixed when it starts, so its parent cannot widen it. */
-struct rules_options {
-    const char *owner;         /* names the tables: stable across restarts, unique on this host */
-    unsigned address_features; /* enum address_feature */
-    uint32_t masquerade_mark;  /* address_table_create */
-    bool forwards_connections; /* relay_round.h */
-    bool return_path;          /* return_routes.h */
-    bool keeps_return_path;    /* its rules outlive the process */
-    struct rules_board *board; /* the rules process sets it; may be NULL */
-    const struct dnat_socket *dnat; /* NULL: no `run --forward` */
-    bool spreads, firewall_accepts; /* host_kernel.h */
-    const struct caps_user *user;   /* NULL: the user stays the same */
-    bool seccomp;
-};
-
 bool rules_has_job(const struct rules_options *o, enum rules_job job);
 
 struct rules_server;

@@ -5,6 +5,7 @@
 #include "netfilter/tcp_entry_wire.h"
 
 #include <netinet/in.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { IP_MIN = 5 }; /* bytes of a tagged IPv4 address */
@@ -524,6 +525,15 @@ struct host_kernel host_reply_read(struct rd r)
     k.v6.rules = read_text(&r);
     k.v6.forwarding = read_text(&r);
     return k;
+}
+
+void host_kernel_done(struct host_kernel *k)
+{
+    free(k->v4.rules);
+    free(k->v4.forwarding);
+    free(k->v6.rules);
+    free(k->v6.forwarding);
+    *k = (struct host_kernel){0};
 }
 
 /* --- conntrack --- */
