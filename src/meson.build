@@ -1,5 +1,5 @@
 # One static library per module, in dependency order: a module links only modules above it in this list.
-src_inc = include_directories('core', 'policy', 'system', 'members', 'protocols', 'probing', 'node', 'daemons', 'commands')
+src_inc = include_directories('core', 'policy', 'system', 'netfilter', 'members', 'protocols', 'probing', 'node', 'daemons', 'commands')
 
 subdir('core/base')
 subdir('core/model')
@@ -13,7 +13,12 @@ if has_sockets
 endif
 if is_whole
   subdir('system/net')
-  subdir('system/netfilter')
+  subdir('netfilter/requests')
+  subdir('netfilter/tables')
+  subdir('netfilter/returns')
+  subdir('netfilter/conntrack')
+  subdir('netfilter/rules_server')
+  subdir('netfilter/rules')
   subdir('members/health')
   subdir('protocols/l2')
   subdir('probing/probe')

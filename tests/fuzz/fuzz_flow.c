@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Input: the payload of a ctnetlink message, or a group of flows. A decoded flow has both of its
  * addresses, and a group encodes to the same bytes. */
-#include "netfilter/conntrack_wire.h"
+#include "requests/conntrack_wire.h"
 
 #include "fuzz.h"
 

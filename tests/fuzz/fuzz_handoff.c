@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Input: a message of a hand-off, or a conntrack entry as the kernel lists it. */
-#include "netfilter/tcp_entry_wire.h"
 #include "relay/handoff_note_wire.h"
+#include "requests/tcp_entry_wire.h"
 
 #include "fuzz.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Input: a hello of another speaker, or the attributes of a reply of the kernel. */
-#include "netfilter/relay_opened.h"
 #include "relay/relay_wire.h"
+#include "tables/relay_opened.h"
 
 #include "fuzz.h"
 

@@ -3,7 +3,7 @@
  * Input: the number of a job, and a request for the rules process. A valid request must encode to
  * the same bytes. It is then carried out, with netlink sockets that lead nowhere.
  */
-#include "netfilter/rules_server.h"
+#include "rules_server/rules_server.h"
 
 #include "fuzz.h"
 

@@ -11,8 +11,8 @@
 #include "net/privileges.h"
 #include "net/routes.h"
 #include "net/syscall_filter.h"
-#include "netfilter/rules_process.h"
 #include "network.h"
+#include "rules/rules_process.h"
 
 #include <stdio.h>
 #include <stdlib.h>

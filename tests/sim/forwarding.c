@@ -5,9 +5,9 @@
 #include "base/timer.h"
 #include "cluster.h"
 #include "facts.h"
-#include "netfilter/closed_flows.h"
 #include "proxy.h"
 #include "relay/relay.h"
+#include "rules/closed_flows.h"
 
 #include <stdlib.h>
 

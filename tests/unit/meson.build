@@ -6,7 +6,8 @@ folder_of = {}
 foreach group, modules : {
   'core': ['base', 'model'],
   'policy': ['config', 'ipam', 'decide', 'plan'],
-  'system': ['manifest', 'kube', 'net', 'netfilter', 'http'],
+  'system': ['manifest', 'kube', 'net', 'http'],
+  'netfilter': ['requests', 'tables', 'returns', 'conntrack', 'rules_server', 'rules'],
   'members': ['health', 'gossip', 'heartbeat', 'membership'],
   'protocols': ['l2', 'bgp', 'bfd', 'peering'],
   'probing': ['probe', 'trace', 'monitor'],
@@ -28,8 +29,8 @@ whole = {}
 foreach file : ['announce/node', 'bfd/fake_bfd_socket', 'bgp/bgp_fsm_script', 'bgp/bgp_loopback', 'bgp/fake_routers', 'config/world',
     'controller/world', 'decide/fixture', 'ipam/builder', 'kube/fake_client', 'kube/fake_server', 'kube/fake_writes',
     'l2/fake_responders', 'gossip/gossip_sim', 'heartbeat/heartbeat_sim', 'net/fake_addr_filter', 'net/fake_clock',
-    'net/fake_interfaces', 'net/fake_packet', 'net/fake_privileges', 'netfilter/fake_return_path', 'net/fake_tcp', 'peering/bench',
-    'netfilter/conntrack_lab',
+    'net/fake_interfaces', 'net/fake_packet', 'net/fake_privileges', 'rules/fake_return_path', 'net/fake_tcp', 'peering/bench',
+    'conntrack/conntrack_lab',
     'peering/bgp_stage', 'peering/fake_ra_socket', 'probe/fake_hosts', 'membership/fake_kernel_probes',
     'speaker/bench', 'speaker/owner_sim', 'speaker/router']
   path = folder_of[file.split('/')[0]] / file.split('/')[1] + '.c'
@@ -47,7 +48,7 @@ heartbeat_sim = [whole['heartbeat/heartbeat_sim'], heartbeat]
 fake_clock = whole['net/fake_clock']
 fake_kernel_probes = whole['membership/fake_kernel_probes']
 fake_ra_socket = whole['peering/fake_ra_socket']
-fake_return_path = whole['netfilter/fake_return_path']
+fake_return_path = whole['rules/fake_return_path']
 owner_sim = whole['speaker/owner_sim']
 fake_link = [fake_clock, whole['net/fake_interfaces'], whole['net/fake_packet']]
 fake_hosts = [fake_link, whole['probe/fake_hosts']]
@@ -64,7 +65,7 @@ speaker_router = [whole['speaker/router'], fake_routers, rib_message]
 
 wrapped_netlink = declare_dependency(link_args:
   '-Wl,--wrap=mnl_socket_sendto,--wrap=mnl_socket_recvfrom,--wrap=mnl_socket_get_fd')
-conntrack_lab = [whole['netfilter/conntrack_lab'],
+conntrack_lab = [whole['conntrack/conntrack_lab'],
   declare_dependency(link_args: '-Wl,--wrap=mnl_socket_sendto,--wrap=mnl_socket_recvfrom')]
 wrapped_conntrack = declare_dependency(link_args: ['-Wl,--wrap=netlink_exchange,--wrap=routes_ask,--wrap=poll',
   '-Wl,--wrap=sysctl_digit,--wrap=sysctl_number,--wrap=relay_nudge_open,--wrap=relay_nudge_send,--wrap=relay_challenge_send'])
@@ -311,17 +312,17 @@ foreach name, entry : {
   'net/syscall_filter': [net],
   'net/tcp': [net],
   'net/uplinks': [net],
-  'netfilter/address_table': [wrapped_netlink, netfilter],
-  'netfilter/conntrack': [wrapped_netlink, netfilter],
-  'netfilter/give_back': [conntrack_lab, netfilter],
-  'netfilter/handoff_kernel': [conntrack_lab, netfilter],
-  'netfilter/held_sweep': [wrapped_conntrack, netfilter],
-  'netfilter/restamp_table': [wrapped_netlink, netfilter],
-  'netfilter/rules_process': [fake_clock, netfilter],
-  'netfilter/return_places': [netfilter],
-  'netfilter/rules_wire': [netfilter],
-  'netfilter/shadow_kernel': [conntrack_lab, netfilter],
-  'netfilter/stale_flows': [fake_clock, netfilter],
+  'tables/address_table': [wrapped_netlink, tables],
+  'conntrack/conntrack': [wrapped_netlink, conntrack],
+  'conntrack/give_back': [conntrack_lab, conntrack],
+  'conntrack/handoff_kernel': [conntrack_lab, conntrack],
+  'conntrack/held_sweep': [wrapped_conntrack, conntrack],
+  'tables/restamp_table': [wrapped_netlink, tables],
+  'rules/rules_process': [fake_clock, rules],
+  'rules/return_places': [rules],
+  'requests/rules_wire': [requests],
+  'conntrack/shadow_kernel': [conntrack_lab, conntrack],
+  'rules/stale_flows': [fake_clock, rules],
   'peering/bgp_rows': [bgp_stage, peering],
   'peering/bgp_tables': [bgp_stage, peering],
   'peering/ra': [fake_ra_socket, peering],

@@ -4,8 +4,8 @@
 #include "control_plane/control_plane.h"
 #include "membership/membership_options.h"
 #include "net/loop.h"
-#include "netfilter/host_kernel.h"
 #include "probe/host_check.h"
+#include "tables/host_kernel.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -17,13 +17,13 @@
 #include "net/loop.h"
 #include "net/privileges.h"
 #include "net/syscall_filter.h"
-#include "netfilter/dnat_table.h"
-#include "netfilter/rules_process.h"
+#include "rules/rules_process.h"
 #include "run/pin.h"
 #include "run/respawn.h"
 #include "run/run_int.h"
 #include "status/announce_metrics.h"
 #include "status/announce_status.h"
+#include "tables/dnat_table.h"
 
 #include <errno.h>
 #include <pwd.h>

@@ -7,9 +7,9 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "net/loop.h"
-#include "netfilter/dnat_table.h"
 #include "plan/plan.h"
 #include "run/run_int.h"
+#include "tables/dnat_table.h"
 
 #include <netinet/in.h>
 #include <stdlib.h>

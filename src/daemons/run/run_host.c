@@ -10,10 +10,10 @@
 #include "base/text.h"
 #include "base/timer.h"
 #include "model/json_text.h"
-#include "netfilter/ip_forward_check.h"
-#include "netfilter/rules_process.h"
 #include "probe/host_check.h"
+#include "rules/rules_process.h"
 #include "run/run_int.h"
+#include "tables/ip_forward_check.h"
 
 #include <stdlib.h>
 

@@ -8,7 +8,7 @@
 #include <event2/event.h>
 
 #include "model/object.h"
-#include "netfilter/rules_wire.h"
+#include "requests/rules_wire.h"
 
 struct run_servers;
 

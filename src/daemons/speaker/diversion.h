@@ -4,7 +4,7 @@
 
 #include "base/mono.h"
 #include "model/object.h"
-#include "netfilter/address_rules.h"
+#include "rules/address_rules.h"
 
 /* --- a node that the membership regards as dead, perhaps only because its gossip is blocked --- */
 

@@ -2,8 +2,8 @@
 #include "speaker/drain_flows.h"
 
 #include "base/hash.h"
-#include "netfilter/connection_count.h"
 #include "relay/relay.h"
+#include "rules/connection_count.h"
 #include "speaker/gone_pods.h"
 #include "speaker/speaker_int.h"
 

@@ -6,7 +6,7 @@
  * gone.
  */
 #include "model/node_pool.h"
-#include "netfilter/stale_flows.h"
+#include "rules/stale_flows.h"
 #include "speaker/speaker_int.h"
 
 #include <netinet/in.h>

@@ -6,7 +6,7 @@
  * entries, the packets reach the Pod's successor. A VM continues each connection there, and any
  * other Pod resets it.
  *
- * The sweeps of netfilter/closed_flows.h list the Pods, so this costs nothing until traffic or a
+ * The sweeps of rules/closed_flows.h list the Pods, so this costs nothing until traffic or a
  * Pod has moved. speaker/pod_fate.h selects the suspects, speaker/gone_pods.h probes them, and
  * speaker/pod_trial_fsm.h weighs the evidence.
  */

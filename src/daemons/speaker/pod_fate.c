@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "model/endpoint.h"
-#include "netfilter/held_path.h"
+#include "requests/held_path.h"
 
 static void count_endpoint(struct pod_census *c, const struct endpoint *e, const char *node)
 {

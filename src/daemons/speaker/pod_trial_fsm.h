@@ -2,7 +2,7 @@
 /*
  * Decides when the connections of one path to a suspect (pod_fate.h) are released. Pure.
  *
- * A Pod that ignores the probes gets a challenge (netfilter/challenge.h). One miss suffices only
+ * A Pod that ignores the probes gets a challenge (conntrack/challenge.h). One miss suffices only
  * for a Pod of this node that has never answered one. Any other Pod must miss two, some seconds
  * apart. If it may be on another node, all nodes must answer a roll call just before the second.
  */

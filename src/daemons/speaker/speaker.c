@@ -10,7 +10,7 @@
 #include "net/loop.h"
 #include "net/privileges.h"
 #include "net/syscall_filter.h"
-#include "netfilter/rules_process.h"
+#include "rules/rules_process.h"
 #include "speaker/drain_flows.h"
 #include "speaker/drain_report.h"
 #include "speaker/orphan_flows.h"

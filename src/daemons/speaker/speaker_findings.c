@@ -12,8 +12,8 @@
 #include "model/service_parts.h"
 #include "model/speaker_report.h"
 #include "monitor/monitor.h"
-#include "netfilter/node_proxy.h"
 #include "relay/relay.h"
+#include "rules/node_proxy.h"
 #include "status/history_reply.h"
 #include "status/survival_report.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tells netfilter/address_rules what each Service needs, after each of its evaluations. */
+/* Tells rules/address_rules what each Service needs, after each of its evaluations. */
 #include "base/log.h"
 #include "base/mem.h"
 #include "model/service_parts.h"

@@ -22,8 +22,8 @@
 #include "l2/l2_rule.h"
 #include "membership/membership.h"
 #include "monitor/monitor.h"
-#include "netfilter/address_rules.h"
 #include "peering/peering.h"
+#include "rules/address_rules.h"
 
 struct announcer; /* one per process */
 

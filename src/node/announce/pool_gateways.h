@@ -6,7 +6,7 @@
 #include "model/snapshot.h"
 #include "net/interfaces.h"
 #include "net/routes.h"
-#include "netfilter/return_path.h"
+#include "rules/return_path.h"
 
 struct pool_gateways_question {
     const struct snapshot *cfg;

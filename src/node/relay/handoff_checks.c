@@ -3,8 +3,8 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "netfilter/node_proxy.h"
-#include "netfilter/return_path.h"
+#include "rules/node_proxy.h"
+#include "rules/return_path.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -114,7 +114,7 @@ static bool is_usable(const struct handoff_checks *c, const struct relay_peer *p
            (!c->is_leaving || (p->hears_leaving && p->member != RELAY_MEMBER_DEAD));
 }
 
-/* The replies take a return path if `via` is one of its routers (netfilter/return_marks.h). */
+/* The replies take a return path if `via` is one of its routers (returns/return_marks.h). */
 static bool find_route(const struct handoff_checks *c, const struct handoff_flow *f,
                        struct route_reply *ret)
 {

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "net/routes.h"
-#include "netfilter/handoff_wire.h"
 #include "relay/relay_members.h"
+#include "requests/handoff_wire.h"
 
 /* Set the first three members, and leave the rest zero. */
 struct handoff_checks {

@@ -2,12 +2,12 @@
 /*
  * The gossip user message of a hand-off (handoff_fsm.h):
  *
- *     "SLBD" | kind 1 | hash of the sender's name 8 | connections (netfilter/handoff_wire.h)
+ *     "SLBD" | kind 1 | hash of the sender's name 8 | connections (requests/handoff_wire.h)
  */
 #pragma once
 
 #include "base/macro.h"
-#include "netfilter/handoff_wire.h"
+#include "requests/handoff_wire.h"
 
 enum handoff_kind {
     HANDOFF_OFFER,

@@ -2,9 +2,9 @@
 /* Sends lists of connections to other speakers, and to the rules process. */
 #pragma once
 
-#include "netfilter/rules_process.h"
 #include "relay/handoff_note_wire.h"
 #include "relay/relay_members.h"
+#include "rules/rules_process.h"
 
 struct handoff_outbox;
 

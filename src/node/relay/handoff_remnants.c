@@ -3,8 +3,8 @@
 
 #include "base/mem.h"
 #include "base/timer.h"
-#include "netfilter/rules_process.h"
 #include "relay/handoff_post.h"
+#include "rules/rules_process.h"
 
 #include <stdlib.h>
 

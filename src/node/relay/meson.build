@@ -24,6 +24,6 @@ lib_relay = static_library('relay',
     'shadow_tag.c',
     'shadows.c',
   ),
-  dependencies: [netfilter, membership],
+  dependencies: [rules, membership],
   include_directories: src_inc)
-relay = declare_dependency(link_with: lib_relay, dependencies: [netfilter, membership], include_directories: src_inc)
+relay = declare_dependency(link_with: lib_relay, dependencies: [rules, membership], include_directories: src_inc)

@@ -15,7 +15,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "netfilter/node_proxy.h"
+#include "rules/node_proxy.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -5,13 +5,13 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/timer.h"
-#include "netfilter/closed_flows.h"
-#include "netfilter/rules_process.h"
 #include "relay/handoff.h"
 #include "relay/handoff_post.h"
 #include "relay/other_proxy.h"
 #include "relay/relay_members.h"
 #include "relay/shadows.h"
+#include "rules/closed_flows.h"
+#include "rules/rules_process.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "netfilter/relay_table_wire.h"
+#include "requests/relay_table_wire.h"
 
 struct bucket_node {
     const char *name;

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "net/interfaces.h"
-#include "netfilter/rules_wire.h"
 #include "relay/relay_shares.h"
+#include "requests/rules_wire.h"
 
 struct relay_link {
     char name[IFNAMSIZ];

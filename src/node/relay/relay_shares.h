@@ -4,8 +4,8 @@
 
 #include "base/mem.h"
 #include "model/object.h"
-#include "netfilter/relay_table_wire.h"
 #include "relay/relay_fsm.h"
+#include "requests/relay_table_wire.h"
 
 /* A Service with the policy Local that shares its IPs (decide/decide_sharing.h), or is balanced
  * (decide/decide_balance.h). */

@@ -13,7 +13,7 @@
  */
 #pragma once
 
-#include "netfilter/relay_table_wire.h"
+#include "requests/relay_table_wire.h"
 
 enum { RELAY_NAME_SIZE = 256, RELAY_HELLO_MAX = 32 + RELAY_NAME_SIZE };
 

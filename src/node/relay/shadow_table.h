@@ -6,7 +6,7 @@
 
 #include "base/map.h"
 #include "base/mono.h"
-#include "netfilter/handoff_wire.h"
+#include "requests/handoff_wire.h"
 
 /* Each record is in one queue. The state machines give the others their meaning. */
 enum { SHADOW_RESTING, SHADOW_QUEUES = 7 };

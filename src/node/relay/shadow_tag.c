@@ -4,7 +4,7 @@
 #include "base/fd.h"
 #include "net/local_socket.h"
 #include "net/netlink_socket.h"
-#include "netfilter/tcp_entry_wire.h"
+#include "requests/tcp_entry_wire.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reserves a tag (netfilter/tcp_entry_wire.h) for this speaker. Two installations can serve the
+ * Reserves a tag (requests/tcp_entry_wire.h) for this speaker. Two installations can serve the
  * same Pod. With one tag, the entry that one of them has tagged would revive the stale shadow of
  * the other.
  */

@@ -6,13 +6,13 @@
 #include "base/mem.h"
 #include "base/timer.h"
 #include "net/sysctl.h"
-#include "netfilter/conntrack_wire.h"
 #include "relay/handoff_post.h"
 #include "relay/shadow_entry_fsm.h"
 #include "relay/shadow_peers.h"
 #include "relay/shadow_pod_fsm.h"
 #include "relay/shadow_sources.h"
 #include "relay/shadow_tag.h"
+#include "requests/conntrack_wire.h"
 
 #include <errno.h>
 #include <event2/util.h>

@@ -2,9 +2,9 @@
 #include "status/survival_report.h"
 
 #include "announce/history_failovers.h"
-#include "netfilter/node_proxy.h"
 #include "relay/relay.h"
 #include "relay/shadows.h"
+#include "rules/node_proxy.h"
 
 static const char *protection_obstacle(const struct announcer *a)
 {

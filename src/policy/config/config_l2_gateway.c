@@ -7,7 +7,7 @@
 
 #define NO_EFFECT "annotation " ANNOTATION_GATEWAY " has no effect, because "
 
-enum { FAMILIES = 2, GATEWAYS_MAX = 3 }; /* of each family on a node: netfilter/return_wish.h */
+enum { FAMILIES = 2, GATEWAYS_MAX = 3 }; /* of each family on a node: requests/return_wish.h */
 
 static struct subject subject_of(struct builder *b, size_t index)
 {

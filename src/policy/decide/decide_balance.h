@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Services whose TCP connections are spread over all nodes with Pods (ANNOTATION_BALANCE). The node
- * that announces the IP in Layer 2 steers them (netfilter/relay_balancing.h). The election does not
+ * that announces the IP in Layer 2 steers them (tables/relay_balancing.h). The election does not
  * depend on this. Pure.
  */
 #pragma once

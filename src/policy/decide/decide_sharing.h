@@ -4,7 +4,7 @@
  *
  * They all get the same election. It prefers nodes with endpoints of all Local Services, and
  * otherwise those of the older ones. A node without an endpoint of a Local Service steers that
- * Service's packets to a node that has one (netfilter/relay_steering.h). With BGP, the other
+ * Service's packets to a node that has one (tables/relay_steering.h). With BGP, the other
  * nodes announce too if they can steer. Pure.
  */
 #pragma once

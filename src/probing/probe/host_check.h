@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "model/object.h"
 #include "net/interfaces.h"
-#include "netfilter/rules_wire.h"
+#include "requests/rules_wire.h"
 
 /* The interfaces and addresses at one moment. */
 struct host_view {

@@ -12,6 +12,6 @@ lib_probe = static_library('probe',
     'probe_wire.c',
     'schedule.c',
   ),
-  dependencies: [l2, netfilter, libevent_extra, libevent_openssl, libssl, libcrypto],
+  dependencies: [l2, rules, libevent_extra, libevent_openssl, libssl, libcrypto],
   include_directories: src_inc)
-probe = declare_dependency(link_with: lib_probe, dependencies: [l2, netfilter, libevent_extra, libevent_openssl, libssl, libcrypto], include_directories: src_inc)
+probe = declare_dependency(link_with: lib_probe, dependencies: [l2, rules, libevent_extra, libevent_openssl, libssl, libcrypto], include_directories: src_inc)

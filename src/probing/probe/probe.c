@@ -7,8 +7,8 @@
 #include "base/random.h"
 #include "base/timer.h"
 #include "net/tap.h"
-#include "netfilter/relay_table_wire.h"
 #include "probe/probe_socket.h"
+#include "requests/relay_table_wire.h"
 
 #include <errno.h>
 #include <stdlib.h>

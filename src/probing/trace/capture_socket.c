@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "base/timer.h"
 #include "net/packet.h"
-#include "netfilter/rules_process.h"
+#include "rules/rules_process.h"
 #include "trace/capture_fsm.h"
 
 #include <linux/filter.h>

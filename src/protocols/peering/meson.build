@@ -20,6 +20,6 @@ lib_peering = static_library('peering',
     'share_link.c',
     'share_wire.c',
   ),
-  dependencies: [decide, bgp, bfd, netfilter],
+  dependencies: [decide, bgp, bfd, rules],
   include_directories: src_inc)
-peering = declare_dependency(link_with: lib_peering, dependencies: [decide, bgp, bfd, netfilter], include_directories: src_inc)
+peering = declare_dependency(link_with: lib_peering, dependencies: [decide, bgp, bfd, rules], include_directories: src_inc)

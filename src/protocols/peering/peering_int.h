@@ -18,12 +18,12 @@
 #include "base/map.h"
 #include "base/timer.h"
 #include "net/routes.h"
-#include "netfilter/return_path.h"
 #include "peering/choice_fsm.h"
 #include "peering/peering.h"
 #include "peering/peering_routes.h"
 #include "peering/peering_share.h"
 #include "peering/ra.h"
+#include "rules/return_path.h"
 
 /* A set of peers, by their index in peering.peers. */
 struct peer_set {

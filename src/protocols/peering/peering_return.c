@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Peers with the annotation steellb.io/return get the replies to requests that come by their
- * interface (netfilter/return_path.h).
+ * interface (rules/return_path.h).
  *
  * A peer without a session is used only if no other peer on its interface has one. So replies keep
  * that path while a router keeps the routes of a session that has ended (graceful restart); and if

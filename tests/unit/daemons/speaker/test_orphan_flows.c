@@ -6,11 +6,11 @@
 #include "../../members/membership/fake_kernel_probes.h"
 #include "bench.h"
 #include "membership/peer_states.h"
-#include "netfilter/closed_flows.h"
-#include "netfilter/rules_channel.h"
-#include "netfilter/rules_wire.h"
 #include "relay/relay.h"
 #include "relay/relay_link.h"
+#include "requests/rules_wire.h"
+#include "rules/closed_flows.h"
+#include "rules/rules_channel.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "speaker/pod_fate.h"
 
-#include "netfilter/held_path.h"
+#include "requests/held_path.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -5,7 +5,7 @@
 #include "../../system/net/fake_clock.h"
 #include "base/text.h"
 #include "model/feature.h"
-#include "netfilter/node_proxy.h"
+#include "rules/node_proxy.h"
 
 #include <errno.h>
 #include <setjmp.h>

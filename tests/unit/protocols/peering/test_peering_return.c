@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Selection of the routers for reply traffic. tests/bgp/test_return.py tests with the kernel. */
+#include "../../netfilter/rules/fake_return_path.h"
 #include "../../policy/decide/fixture.h"
-#include "../../system/netfilter/fake_return_path.h"
 #include "base/mem.h"
 #include "bench.h"
 

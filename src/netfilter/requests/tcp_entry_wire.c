@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "requests/tcp_entry_wire.h"
+
+#include "base/ip_wire.h"
+#include "net/attribute_wire.h"
+#include "requests/conntrack_wire.h"
+
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_conntrack_tcp.h>
+#include <linux/netfilter/nfnetlink_conntrack.h>
+#include <linux/netlink.h>
+
+/* The kernel uses these bits only in `last_flags`, and clears them before it copies those. */
+enum { TAG_BIT = IP_CT_EXP_CHALLENGE_ACK, STAGE_BIT = IP_CT_TCP_SIMULTANEOUS_OPEN };
+
+/* --- reading --- */
+
+static bool read_end(struct flow_end *ret, struct rd tuple, bool is_source)
+{
+    const struct rd ips = attribute_find(tuple, CTA_TUPLE_IP);
+    const bool is_v4 = attribute_find(ips, CTA_IP_V4_SRC).left > 0;
+    struct rd ip = is_v4 ? attribute_find(ips, is_source ? CTA_IP_V4_SRC : CTA_IP_V4_DST)
+                         : attribute_find(ips, is_source ? CTA_IP_V6_SRC : CTA_IP_V6_DST);
+    struct rd port = attribute_find(attribute_find(tuple, CTA_TUPLE_PROTO),
+                                    is_source ? CTA_PROTO_SRC_PORT : CTA_PROTO_DST_PORT);
+
+    ret->ip = rd_ip(&ip, is_v4 ? IP_V4 : IP_V6);
+    ret->port = rd_u16(&port);
+    return rd_done(&ip) && rd_done(&port);
+}
+
+/* Both return 0 if the attribute is missing. */
+static uint8_t find_u8(struct rd in, uint16_t type)
+{
+    struct rd value = attribute_find(in, type);
+
+    return rd_u8(&value);
+}
+
+static uint32_t find_u32(struct rd in, uint16_t type)
+{
+    struct rd value = attribute_find(in, type);
+
+    return rd_u32(&value);
+}
+
+/* A number of two bits has one of them in the flags of each direction. */
+static uint8_t number_in(const uint8_t flags[2], uint8_t bit)
+{
+    return (uint8_t)(((flags[0] & bit) != 0 ? 1 : 0) | ((flags[1] & bit) != 0 ? 2 : 0));
+}
+
+static void read_flags(struct tcp_entry *e, struct rd tcp)
+{
+    const uint8_t flags[] = {find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL),
+                             find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_REPLY)};
+
+    e->is_liberal = (flags[0] & flags[1] & IP_CT_TCP_FLAG_BE_LIBERAL) != 0;
+    e->lacks_scales = e->is_liberal && (flags[0] & flags[1] & IP_CT_TCP_FLAG_WINDOW_SCALE) == 0;
+    e->has_original_ack = (flags[0] & IP_CT_TCP_FLAG_MAXACK_SET) != 0;
+    e->has_reply_ack = (flags[1] & IP_CT_TCP_FLAG_MAXACK_SET) != 0;
+    e->tag = number_in(flags, TAG_BIT);
+    e->stage = (enum tcp_stage)number_in(flags, STAGE_BIT);
+}
+
+bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload)
+{
+    struct rd original, reply, tcp;
+    struct tcp_entry e = {0};
+    uint32_t status;
+
+    rd_skip(&payload, sizeof(struct nfgenmsg));
+    original = attribute_find(payload, CTA_TUPLE_ORIG);
+    reply = attribute_find(payload, CTA_TUPLE_REPLY);
+    tcp = attribute_find(attribute_find(payload, CTA_PROTOINFO), CTA_PROTOINFO_TCP);
+    if (find_u8(attribute_find(original, CTA_TUPLE_PROTO), CTA_PROTO_NUM) != PROTOCOL_TCP ||
+        !read_end(&e.from, original, true) || !read_end(&e.to, original, false) ||
+        !read_end(&e.new_to, reply, true) || !read_end(&e.new_from, reply, false) ||
+        e.from.ip.family != e.new_from.ip.family)
+        return false;
+    status = find_u32(payload, CTA_STATUS);
+    e.mark = find_u32(payload, CTA_MARK);
+    e.expires_s = find_u32(payload, CTA_TIMEOUT);
+    e.scales[0] = find_u8(tcp, CTA_PROTOINFO_TCP_WSCALE_ORIGINAL);
+    e.scales[1] = find_u8(tcp, CTA_PROTOINFO_TCP_WSCALE_REPLY);
+    e.has_zone = attribute_find(payload, CTA_ZONE).left +
+                     attribute_find(original, CTA_TUPLE_ZONE).left +
+                     attribute_find(reply, CTA_TUPLE_ZONE).left >
+                 0;
+    e.state = find_u8(tcp, CTA_PROTOINFO_TCP_STATE);
+    e.is_offloaded = (status & IPS_OFFLOAD) != 0;
+    e.is_open = e.is_offloaded || (tcp_state_is_open(e.state) && (status & IPS_ASSURED) != 0);
+    e.is_closed = e.state == TCP_CONNTRACK_TIME_WAIT || e.state == TCP_CONNTRACK_CLOSE;
+    read_flags(&e, tcp);
+    *ret = e;
+    return true;
+}
+
+/* --- writing --- */
+
+static void put_port(struct netlink_writer *w, uint16_t type, uint16_t port)
+{
+    netlink_put(w, type, (uint8_t[]){(uint8_t)(port >> 8), (uint8_t)port}, 2);
+}
+
+static void put_number(struct netlink_writer *w, uint16_t type, uint32_t v)
+{
+    netlink_put(w, type,
+                (uint8_t[]){(uint8_t)(v >> 24), (uint8_t)(v >> 16), (uint8_t)(v >> 8), (uint8_t)v},
+                4);
+}
+
+static void put_tuple(struct netlink_writer *w, uint16_t type, struct flow_end from,
+                      struct flow_end to)
+{
+    const bool is_v4 = from.ip.family == IP_V4;
+    const size_t tuple = netlink_open(w, type);
+    size_t part = netlink_open(w, CTA_TUPLE_IP);
+
+    netlink_put_ip(w, is_v4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC, from.ip);
+    netlink_put_ip(w, is_v4 ? CTA_IP_V4_DST : CTA_IP_V6_DST, to.ip);
+    netlink_close(w, part);
+    part = netlink_open(w, CTA_TUPLE_PROTO);
+    netlink_put(w, CTA_PROTO_NUM, &(uint8_t){PROTOCOL_TCP}, 1);
+    put_port(w, CTA_PROTO_SRC_PORT, from.port);
+    put_port(w, CTA_PROTO_DST_PORT, to.port);
+    netlink_close(w, part);
+    netlink_close(w, tuple);
+}
+
+static void put_nat(struct netlink_writer *w, uint16_t type, struct flow_end to)
+{
+    const size_t nat = netlink_open(w, type);
+    size_t ports;
+
+    netlink_put_ip(w, to.ip.family == IP_V4 ? CTA_NAT_V4_MINIP : CTA_NAT_V6_MINIP, to.ip);
+    ports = netlink_open(w, CTA_NAT_PROTO);
+    put_port(w, CTA_PROTONAT_PORT_MIN, to.port);
+    put_port(w, CTA_PROTONAT_PORT_MAX, to.port);
+    netlink_close(w, ports);
+    netlink_close(w, nat);
+}
+
+/* `created`: NULL, or the source of the state and the scales. */
+static void put_tcp(struct netlink_writer *w, const struct tcp_entry *created,
+                    struct nf_ct_tcp_flags original, struct nf_ct_tcp_flags reply)
+{
+    const size_t info = netlink_open(w, CTA_PROTOINFO), tcp = netlink_open(w, CTA_PROTOINFO_TCP);
+
+    if (created != NULL) {
+        netlink_put(w, CTA_PROTOINFO_TCP_STATE, &created->state, 1);
+        netlink_put(w, CTA_PROTOINFO_TCP_WSCALE_ORIGINAL, &created->scales[0], 1);
+        netlink_put(w, CTA_PROTOINFO_TCP_WSCALE_REPLY, &created->scales[1], 1);
+    }
+    netlink_put(w, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, &original, sizeof(original));
+    netlink_put(w, CTA_PROTOINFO_TCP_FLAGS_REPLY, &reply, sizeof(reply));
+    netlink_close(w, tcp);
+    netlink_close(w, info);
+}
+
+/* Turns the flags in `set` on, and those in `changed` off. If `changed` has the bit of the tag or
+ * of the stage, that one comes from the entry. */
+static struct nf_ct_tcp_flags flags_of(const struct tcp_entry *e, int direction, uint8_t set,
+                                       uint8_t changed)
+{
+    const int numbers = ((e->tag >> direction & 1) != 0 ? TAG_BIT : 0) |
+                        ((e->stage >> direction & 1) != 0 ? STAGE_BIT : 0);
+
+    return (struct nf_ct_tcp_flags){(uint8_t)(set | (numbers & changed)), set | changed};
+}
+
+static void put_flags(struct netlink_writer *w, const struct tcp_entry *e, bool is_new, uint8_t set,
+                      uint8_t changed)
+{
+    put_tcp(w, is_new ? e : NULL, flags_of(e, 0, set, changed), flags_of(e, 1, set, changed));
+}
+
+/* Without the scales, an entry would take data for unacknowledged, and expire after five idle
+ * minutes. The kernel accepts them only together with their flag. */
+static uint8_t liberal_flags(const struct tcp_entry *e)
+{
+    return IP_CT_TCP_FLAG_BE_LIBERAL | (e->lacks_scales ? 0 : IP_CT_TCP_FLAG_WINDOW_SCALE);
+}
+
+static void begin(struct netlink_writer *w, uint16_t type, uint16_t flags,
+                  const struct tcp_entry *e)
+{
+    const struct nfgenmsg head = {.nfgen_family =
+                                      e->from.ip.family == IP_V4 ? NFPROTO_IPV4 : NFPROTO_IPV6};
+
+    netlink_begin(w, NFNL_SUBSYS_CTNETLINK << 8 | type, flags, &head, sizeof(head));
+    put_tuple(w, CTA_TUPLE_ORIG, e->from, e->to);
+}
+
+void tcp_entry_write_get(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    begin(w, IPCTNL_MSG_CT_GET, 0, e);
+}
+
+void tcp_entry_write_delete(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    begin(w, IPCTNL_MSG_CT_DELETE, 0, e);
+}
+
+void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    begin(w, IPCTNL_MSG_CT_NEW, 0, e);
+    put_flags(w, &(struct tcp_entry){.stage = TCP_SETTLED}, false, IP_CT_TCP_FLAG_BE_LIBERAL,
+              STAGE_BIT);
+}
+
+void tcp_entry_write_tag(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    begin(w, IPCTNL_MSG_CT_NEW, 0, e);
+    put_flags(w, e, false, 0, TAG_BIT);
+}
+
+void tcp_entry_write_timeout(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    begin(w, IPCTNL_MSG_CT_NEW, 0, e);
+    put_number(w, CTA_TIMEOUT, e->expires_s);
+}
+
+void tcp_entry_write_unheard(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    tcp_entry_write_timeout(w, e);
+    put_tcp(w, NULL, (struct nf_ct_tcp_flags){0, 0},
+            (struct nf_ct_tcp_flags){0, IP_CT_TCP_FLAG_MAXACK_SET});
+}
+
+void tcp_entry_write_stage(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    tcp_entry_write_timeout(w, e);
+    put_flags(w, e, false, liberal_flags(e),
+              STAGE_BIT | IP_CT_TCP_FLAG_MAXACK_SET | IP_CT_TCP_FLAG_DATA_UNACKNOWLEDGED);
+}
+
+void tcp_entry_write_strict(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    begin(w, IPCTNL_MSG_CT_NEW, 0, e);
+    put_flags(w, &(struct tcp_entry){.stage = TCP_SETTLED}, false, 0,
+              STAGE_BIT | IP_CT_TCP_FLAG_BE_LIBERAL);
+}
+
+/* The kernel translates packets only if it has derived the reply tuple from NAT attributes. */
+void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    struct tcp_entry made = *e;
+
+    begin(w, IPCTNL_MSG_CT_NEW, NLM_F_CREATE | NLM_F_EXCL, e);
+    put_tuple(w, CTA_TUPLE_REPLY, e->to, e->from);
+    if (!flow_end_eq(e->to, e->new_to))
+        put_nat(w, CTA_NAT_DST, e->new_to);
+    if (!flow_end_eq(e->from, e->new_from))
+        put_nat(w, CTA_NAT_SRC, e->new_from);
+    /* With SACK, an ACK fits only if the entry has seen all data that its sender holds. */
+    made.stage = e->stage == TCP_SETTLED ? TCP_SETTLED : TCP_LEARNING;
+    put_flags(w, &made, true, liberal_flags(e) | IP_CT_TCP_FLAG_SACK_PERM, TAG_BIT | STAGE_BIT);
+    put_number(w, CTA_TIMEOUT, e->expires_s);
+    put_number(w, CTA_STATUS, IPS_SEEN_REPLY | IPS_ASSURED | IPS_CONFIRMED);
+    if (e->mark != 0)
+        put_number(w, CTA_MARK, e->mark);
+}
+
+/* In TIME_WAIT, conntrack accepts every packet except a SYN. */
+void tcp_entry_write_bypass(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    begin(w, IPCTNL_MSG_CT_NEW, NLM_F_CREATE | NLM_F_EXCL, e);
+    put_tuple(w, CTA_TUPLE_REPLY, e->new_to, e->from);
+    if (!flow_end_eq(e->from, e->new_from))
+        put_nat(w, CTA_NAT_SRC, e->new_from);
+    put_flags(w, &(struct tcp_entry){.state = TCP_CONNTRACK_TIME_WAIT}, true,
+              IP_CT_TCP_FLAG_BE_LIBERAL | IP_CT_TCP_FLAG_CLOSE_INIT, 0);
+    put_number(w, CTA_TIMEOUT, e->expires_s);
+    put_number(w, CTA_STATUS, IPS_SEEN_REPLY | IPS_CONFIRMED | IPS_FIXED_TIMEOUT);
+}
+
+void tcp_entry_write_delete_bypass(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    tcp_entry_write_delete(w, &(struct tcp_entry){.from = e->new_to, .to = e->new_from});
+}

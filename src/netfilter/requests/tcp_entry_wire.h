@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The messages of ctnetlink about a single TCP connection. Pure. */
+#pragma once
+
+#include "net/netlink_wire.h"
+#include "requests/handoff_wire.h"
+
+/*
+ * A tag is a number that we store in an entry, in a TCP flag of each direction that the kernel
+ * never sets there. It has no effect on packets. The next connection with the same ports has no
+ * tag, even if it gets the same entry or the same ID.
+ */
+enum { TCP_TAG_MAX = 3 };
+
+/* How far tcp_windows.h has come with an entry. It is stored like the tag, in another flag. */
+enum tcp_stage {
+    TCP_SETTLED,  /* nothing is left to do */
+    TCP_LOOSENED, /* it still has the windows from before the adoption */
+    TCP_LEARNING,
+    TCP_CHECKING, /* packets have fitted its windows for one period */
+};
+
+/* A conntrack entry. */
+struct tcp_entry {
+    struct flow_end from, to;         /* of the packets that arrive from the side that opened it */
+    struct flow_end new_from, new_to; /* of the same packets after NAT */
+    uint32_t mark, expires_s;
+    uint8_t scales[2]; /* of the TCP windows, in both directions */
+    uint8_t state;     /* enum tcp_conntrack */
+    uint8_t tag;       /* 0: none */
+    enum tcp_stage stage;
+    bool has_zone;
+    bool lacks_scales; /* conntrack has picked the connection up, so `scales` may be wrong */
+    /* That side has sent a valid ACK since the entry was created, or since tcp_entry_write_stage.
+     * tcp_entry_write_unheard also clears the second one. */
+    bool has_original_ack, has_reply_ack;
+    bool is_offloaded; /* as in struct flow */
+    bool is_open;      /* tcp_state_is_open and assured, or offloaded */
+    bool is_closed;    /* in TIME_WAIT, or reset */
+    bool is_liberal;   /* its TCP windows are not checked */
+};
+
+/* `payload` follows the netlink header. Returns false if it is malformed or not TCP. */
+bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload);
+
+/* Each writes one request. Those before tcp_entry_write_create identify the entry by `from` and
+ * `to`. */
+void tcp_entry_write_get(struct netlink_writer *w, const struct tcp_entry *e);
+void tcp_entry_write_delete(struct netlink_writer *w, const struct tcp_entry *e);
+void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e); /* for good */
+void tcp_entry_write_tag(struct netlink_writer *w, const struct tcp_entry *e);
+void tcp_entry_write_timeout(struct netlink_writer *w, const struct tcp_entry *e);
+void tcp_entry_write_unheard(struct netlink_writer *w,
+                             const struct tcp_entry *e); /* and the timeout */
+/* Writes the stage and the timeout, and makes the entry liberal. */
+void tcp_entry_write_stage(struct netlink_writer *w, const struct tcp_entry *e);
+void tcp_entry_write_strict(struct netlink_writer *w, const struct tcp_entry *e); /* and settled */
+/* The new entry is liberal, because it has not seen the handshake. An unsettled one is learning. */
+void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e);
+/* A bypass passes the packets from `from` to `to` with the source NAT of the entry, but does not
+ * claim their replies. A SYN replaces it, and a full table evicts it. Its reply tuple leads from
+ * `new_to` to `new_from`, and must be one that no packet has. */
+void tcp_entry_write_bypass(struct netlink_writer *w, const struct tcp_entry *e);
+/* It names the bypass by that reply tuple, which a successor does not have. */
+void tcp_entry_write_delete_bypass(struct netlink_writer *w, const struct tcp_entry *e);

@@ -1,0 +1,11 @@
+lib_returns = static_library('returns',
+  files(
+    'return_link.c',
+    'return_marks.c',
+    'return_policy.c',
+    'return_routes.c',
+    'return_table.c',
+  ),
+  dependencies: [tables],
+  include_directories: src_inc)
+returns = declare_dependency(link_with: lib_returns, dependencies: [tables], include_directories: src_inc)

@@ -1,0 +1,295 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The table, for an address with an endpoint on this node and one on another:
+ *
+ *     table inet steellb_forward_HASH {
+ *         chain arriving {
+ *             type nat hook prerouting priority dstnat - 10;
+ *             ip daddr 192.0.2.10 tcp dport 6443 jhash ip saddr mod 2 == 0 dnat to 192.0.2.1:6443
+ *             ip daddr 192.0.2.10 tcp dport 6443 dnat to 192.0.2.2:6443
+ *         }
+ *         chain local {
+ *             type nat hook output priority dstnat - 10;
+ *             (the same rules)
+ *         }
+ *         chain leaving {
+ *             type nat hook postrouting priority srcnat - 10;
+ *             ct original ip daddr 192.0.2.10 ip daddr 192.0.2.2 masquerade
+ *         }
+ *     }
+ *
+ * The hash is that of the owner. Its chains come before those of kube-proxy, which does not know
+ * these addresses.
+ */
+#include "tables/dnat_table.h"
+
+#include "base/hash.h"
+#include "base/mem.h"
+#include "net/privileges.h"
+#include "tables/nft_rule.h"
+
+#include <netinet/in.h> /* before the kernel's headers */
+
+#include <errno.h>
+#include <linux/capability.h>
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter_ipv4.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { BEFORE_PROXY = -10 }; /* added to the usual priority */
+
+/* Consecutive ports share their rules if the same endpoints serve them under the same numbers.
+ * Rules for each of thousands of ports would take seconds to write. */
+struct port_range {
+    const struct dnat_rule *first;
+    uint16_t last;
+};
+
+struct content {
+    const struct port_range *all;
+    size_t count;
+};
+
+/* --- one rule --- */
+
+static bool fits(const struct dnat_rule *f, size_t i)
+{
+    return f->endpoints[i].ip.family == f->ip.family;
+}
+
+/*
+ * Matches one in `left` clients, by a hash of the source address. Each rule needs its own seed: the
+ * kernel scales the hash to the modulus, so with one seed a rule would mostly select clients that
+ * the previous rule has taken. All nodes use the same seeds, so that a client keeps its endpoint.
+ */
+static void if_share(struct nft_batch *b, enum ip_family family, uint32_t left)
+{
+    const uint32_t first = 0;
+
+    nft_hash_source(b, family, left,
+                    left - 2); /* the seed is 0 for two endpoints, in all releases */
+    nft_if_equal(b, &first, sizeof(first));
+}
+
+static void if_to_range(struct nft_batch *b, const struct port_range *range)
+{
+    const struct dnat_rule *f = range->first;
+
+    if (range->last == f->port) {
+        nft_if_to_port(b, f->protocol, f->port);
+        return;
+    }
+    nft_if_protocol(b, f->protocol);
+    nft_load_destination_port(b, NFT_KEY);
+    nft_if_port(b, NFT_CMP_GTE, f->port);
+    nft_if_port(b, NFT_CMP_LTE, range->last);
+}
+
+static void put_dnat(struct nft_batch *b, const struct dnat_endpoint *to, bool sets_port)
+{
+    const uint16_t port = htons(to->port);
+
+    nft_load_ip(b, NFT_KEY, to->ip);
+    if (sets_port)
+        nft_load(b, NFT_RESULT, &port, sizeof(port));
+    nft_dnat(b, to->ip.family, NFT_KEY, sets_port ? NFT_RESULT : 0);
+}
+
+/* --- chains --- */
+
+static void put_destinations(struct nft_batch *b, const struct port_range *range)
+{
+    const struct dnat_rule *f = range->first;
+    uint32_t left = 0;
+
+    for (size_t i = 0; i < f->count; i++)
+        left += fits(f, i) ? 1 : 0;
+    for (size_t i = 0; i < f->count; i++) {
+        if (!fits(f, i))
+            continue;
+        nft_if_family(b, f->ip.family);
+        nft_if_to(b, f->ip);
+        if_to_range(b, range);
+        if (left > 1)
+            if_share(b, f->ip.family, left);
+        put_dnat(b, &f->endpoints[i], range->last == f->port);
+        nft_end(b);
+        left--;
+    }
+}
+
+static void put_sources(struct nft_batch *b, const struct dnat_rule *f)
+{
+    for (size_t i = 0; i < f->count; i++) {
+        if (!f->endpoints[i].is_remote || !fits(f, i))
+            continue;
+        nft_if_family(b, f->ip.family);
+        nft_load_original_destination(b, NFT_KEY, f->ip.family);
+        nft_if_ip(b, f->ip);
+        nft_if_to(b, f->endpoints[i].ip);
+        nft_open(b, "masq");
+        nft_close(b);
+        nft_end(b);
+    }
+}
+
+static void fill(struct nft_batch *b, const void *arg)
+{
+    const struct content *c = arg;
+
+    nft_add_base_chain(b, "arriving", "nat", NF_INET_PRE_ROUTING, NF_IP_PRI_NAT_DST + BEFORE_PROXY);
+    for (size_t i = 0; i < c->count; i++)
+        put_destinations(b, &c->all[i]);
+    nft_add_base_chain(b, "local", "nat", NF_INET_LOCAL_OUT, NF_IP_PRI_NAT_DST + BEFORE_PROXY);
+    for (size_t i = 0; i < c->count; i++)
+        put_destinations(b, &c->all[i]);
+    nft_add_base_chain(b, "leaving", "nat", NF_INET_POST_ROUTING, NF_IP_PRI_NAT_SRC + BEFORE_PROXY);
+    for (size_t i = 0; i < c->count; i++)
+        put_sources(b, c->all[i].first);
+}
+
+/* --- port ranges --- */
+
+static int compare_ranges(const void *a, const void *b)
+{
+    const struct dnat_rule *x = ((const struct port_range *)a)->first;
+    const struct dnat_rule *y = ((const struct port_range *)b)->first;
+    const int order = ip_cmp(x->ip, y->ip);
+
+    if (order != 0)
+        return order;
+    return x->protocol != y->protocol ? x->protocol - y->protocol : x->port - y->port;
+}
+
+static bool extends(const struct port_range *range, const struct dnat_rule *next)
+{
+    const struct dnat_rule *f = range->first;
+
+    if (!ip_eq(f->ip, next->ip) || f->protocol != next->protocol || next->port != range->last + 1 ||
+        f->count != next->count)
+        return false;
+    for (size_t i = 0; i < f->count; i++) {
+        const struct dnat_endpoint *x = &f->endpoints[i], *y = &next->endpoints[i];
+
+        if (!ip_eq(x->ip, y->ip) || x->is_remote != y->is_remote || x->port != f->port ||
+            y->port != next->port)
+            return false;
+    }
+    return true;
+}
+
+/* `ret` has room for `count` ranges. Returns their number. */
+static size_t find_ranges(struct port_range *ret, const struct dnat_rule *all, size_t count)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < count; i++)
+        ret[i] = (struct port_range){&all[i], all[i].port};
+    qsort(ret, count, sizeof(*ret), compare_ranges);
+    for (size_t i = 0; i < count; i++) {
+        if (n > 0 && extends(&ret[n - 1], ret[i].first))
+            ret[n - 1].last++;
+        else
+            ret[n++] = ret[i];
+    }
+    return n;
+}
+
+/* --- the table --- */
+
+int dnat_table_write(const struct dnat_socket *s, const struct dnat_rule *all, size_t count)
+{
+    CLEANUP(xfreep) struct port_range *ranges = xcalloc(count + 1, sizeof(*ranges));
+    const struct content c = {ranges, find_ranges(ranges, all, count)};
+
+    return nft_replace_table(s->nl, s->table, NFPROTO_INET, count > 0 ? fill : NULL, &c);
+}
+
+static bool exists(const struct dnat_socket *s, const char *table)
+{
+    const struct nft_name name = nft_owned_name(table);
+    struct nft_batch b = {.table = name.s, .family = NFPROTO_INET};
+
+    nft_begin(&b, NFT_MSG_GETTABLE, 0);
+    return nft_query(s->nl, &b, NULL, NULL) == 0;
+}
+
+bool dnat_table_exists(const struct dnat_socket *s)
+{
+    return exists(s, s->table);
+}
+
+/* The chain registers the NAT hooks, and the rule turns connection tracking on. */
+static void fill_restart(struct nft_batch *b, const void *arg)
+{
+    (void)arg;
+    nft_add_base_chain(b, "arriving", "nat", NF_INET_PRE_ROUTING, NF_IP_PRI_NAT_DST + BEFORE_PROXY);
+    nft_if_ct_any(b, NFT_CT_STATUS, IPS_DST_NAT);
+    nft_end(b);
+}
+
+int dnat_restart_table_add(const struct dnat_socket *s)
+{
+    return nft_replace_unowned_table(s->nl, s->restart_table, NFPROTO_INET, fill_restart, NULL);
+}
+
+void dnat_restart_table_delete(const struct dnat_socket *s)
+{
+    if (exists(s, s->restart_table))
+        (void)nft_replace_unowned_table(s->nl, s->restart_table, NFPROTO_INET, NULL, NULL);
+}
+
+int dnat_socket_open(struct dnat_socket *ret, const char *owner, struct err *err)
+{
+    CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
+    const uint32_t hash = (uint32_t)hash_text(HASH_START, owner);
+    int r;
+
+    (void)snprintf(ret->table, sizeof(ret->table), "steellb_forward_%08x", hash);
+    (void)snprintf(ret->handover_table, sizeof(ret->handover_table), "steellb_stray_%08x", hash);
+    (void)snprintf(ret->restart_table, sizeof(ret->restart_table), "steellb_restart_%08x", hash);
+    if (nl == NULL || mnl_socket_bind(nl, 0, MNL_SOCKET_AUTOPID) < 0)
+        return err_set(err, -errno, "no socket for nftables: %s", strerror(errno));
+    r = nft_take_over_table(nl, ret->table, NFPROTO_INET);
+    if (r == -EPERM && caps_has(CAP_NET_ADMIN))
+        return err_set(err, -EBUSY, "another process forwards connections for %s", owner);
+    if (r == -EPERM)
+        return err_set(err, r, "forwarding needs the capability NET_ADMIN");
+    if (r < 0)
+        return err_set(err, r, "forwarding needs nftables in the kernel: %s", strerror(-r));
+    ret->nl = TAKE(nl);
+    return 0;
+}
+
+/* Before Linux 5.12, the table outlives the socket. The parent of --respawn can still delete it. */
+void dnat_socket_close(struct dnat_socket *s)
+{
+    if (s->nl != NULL && caps_has(CAP_NET_ADMIN))
+        (void)dnat_table_write(s, NULL, 0);
+    s->nl = netlink_socket_free(s->nl);
+}
+
+int dnat_table_check(enum ip_family family, bool spreads, struct err *err)
+{
+    const struct dnat_endpoint any = {.ip = {.family = family}, .port = 1, .is_remote = spreads};
+    const struct dnat_endpoint endpoints[] = {any, any};
+    const struct dnat_rule f = {any.ip, 1, IPPROTO_TCP, endpoints, spreads ? 2 : 1};
+    struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
+    int r = nl == NULL ? -errno
+                       : nft_try_table(nl, "steellb_check", NFPROTO_INET, fill,
+                                       &(struct content){&(struct port_range){&f, f.port}, 1});
+
+    if (nl != NULL)
+        mnl_socket_close(nl);
+    if (r == -EPERM)
+        return err_set(err, r, "forwarding needs root, or the capability NET_ADMIN");
+    if (r < 0)
+        return err_set(err, r,
+                       "nftables rejects the forwarding rules (%s); the kernel needs nf_tables, "
+                       "nft_chain_nat and nft_nat%s",
+                       strerror(-r), spreads ? ", with nft_ct, nft_hash and nft_masq" : "");
+    return 0;
+}

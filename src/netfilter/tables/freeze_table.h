@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Drops the packets of a frozen flow that belong to no conntrack entry. They would create one that
+ * conflicts with ours, or make the Pod reset the connection. All others pass, so a connection
+ * continues as soon as it has an entry again, and nothing has to end the freeze.
+ *
+ * Keys without ports have a table of their own, which also drops SYNs. No other connection can then
+ * take the place of one whose entry was just checked. Delete that table as soon as possible.
+ */
+#pragma once
+
+#include "requests/rules_wire.h"
+#include "tables/flow_keys.h"
+
+/* Sets the set and the timeout of the keys. Returns 0 or -errno. */
+int freeze_table_add(struct mnl_socket *nl, const char *owner, struct flow_keys *k);
+void freeze_table_delete(struct mnl_socket *nl, const char *owner, bool has_ports);
