@@ -73,7 +73,27 @@ def test_impure(tmp_path, name, text, want):
     assert status == 1 and want in output
 
 
-@pytest.mark.parametrize("listed, want", [("–", "bgp must not include"), ("`net`, `cli`", "lists cli, which must have a row above it")])
+@pytest.mark.parametrize("name, header, is_allowed", [
+    ("node/relay/relay.c", "requests/rules_wire.h", True),
+    ("node/relay/relay.c", "conntrack/conntrack.h", False),
+    ("netfilter/requests/held_path.h", "tables/nft.h", False),
+    ("netfilter/rules/return_path.c", "returns/return_policy.h", False),
+    ("netfilter/rules_server/rules_server.c", "conntrack/conntrack.h", True),
+    ("netfilter/rules/rules_process.c", "rules_server/rules_child.h", True),
+    ("netfilter/rules/rules_process.h", "rules_server/rules_child.h", False),
+    ("daemons/run/run.c", "tables/nft.h", False),
+])
+def test_privilege_boundary(tmp_path, name, header, is_allowed):
+    write(tmp_path, {**GOOD, f"src/{name}": f'#include "{header}"\n', f"src/netfilter/{header}": "#pragma once\n"})
+    status, output = check("layers", tmp_path)
+    assert (status, f'must not include "{header}"' in output) == ((0, False) if is_allowed else (1, True))
+
+
+@pytest.mark.parametrize("listed, want", [
+    ("–", "bgp must not include"),
+    ("`net`, `cli`", "lists cli, which must have a row above it"),
+    ("`net`, `tables`, `returns`, `conntrack`, `rules_server`", "lists conntrack, returns, rules_server, tables, which needs NET_ADMIN"),
+])
 def test_the_page_decides(tmp_path, listed, want):
     root = pathlib.Path(__file__).resolve().parents[2]
     page = [f"| `bgp` | BGP | {listed} |" if line.startswith("| `bgp` |") else line
