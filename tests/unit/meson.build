@@ -319,6 +319,8 @@ foreach name, entry : {
   'conntrack/held_sweep': [wrapped_conntrack, conntrack],
   'tables/restamp_table': [wrapped_netlink, tables],
   'rules/rules_process': [fake_clock, rules],
+  'returns/return_marks': [conntrack_lab, conntrack],
+  'returns/return_routes': [fake_clock, returns],
   'rules/return_places': [rules],
   'requests/rules_wire': [requests],
   'conntrack/shadow_kernel': [conntrack_lab, conntrack],
