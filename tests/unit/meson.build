@@ -195,6 +195,7 @@ foreach name, entry : {
   'decide/decide_text': [decide_fixture],
   'decide/placement': [decide_fixture],
   'decide/several': [decide_fixture],
+  'decide/sharing': [decide_fixture],
   'decide/ranking': [decide_fixture, 'ci'],
   'decide/routes': [decide_fixture],
   'decide/routes_properties': [decide_fixture],
