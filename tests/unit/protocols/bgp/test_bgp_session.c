@@ -399,16 +399,76 @@ static void test_listener(void **state)
     router_free(&r);
 }
 
+/* The router has the address 127.0.0.3, and connects to 127.0.0.1. */
+static struct bgp_peer_options passive_peer(const char *name, uint16_t port, struct ip source)
+{
+    struct bgp_peer_options p = peer_of(name, port);
+
+    p.key.address = ip_v4(0x7f000003);
+    p.key.source = source;
+    p.fsm.dials = false;
+    return p;
+}
+
+static void test_listener_selects_by_source_address(void **state)
+{
+    const struct bgp_peer_options peers[] = {passive_peer("a", 1, ip_v4(0x7f000004)),
+                                             passive_peer("b", 1, ip_v4(0x7f000001)),
+                                             passive_peer("c", 1, ip_v4(0x7f000005))};
+    const uint16_t port = router_free_port();
+    struct fixture *f = engine_new(port);
+    struct router refused = router_dialling(), r = router_dialling();
+    struct message *m = xcalloc(1, sizeof(*m));
+
+    (void)state;
+    bgp_set_peers(f->bgp, peers, 1);
+    refused.fd = router_connect(0x7f000003, port);
+    assert_false(router_take(f, &refused, m));
+    assert_true(refused.ended);
+    bgp_set_peers(f->bgp, peers, ARRAY_SIZE(peers));
+    router_establish_from(f, &r, "b", 0x7f000003, port);
+    free(m);
+    engine_free(f);
+    router_free(&refused);
+    router_free(&r);
+}
+
+static void test_listener_prefers_a_peer_without_a_session(void **state)
+{
+    const struct bgp_peer_options peers[] = {passive_peer("a", 1, (struct ip){0}),
+                                             passive_peer("b", 2, (struct ip){0})};
+    const uint16_t port = router_free_port();
+    struct fixture *f = engine_new(port);
+    struct router first = router_dialling(), second = router_dialling();
+
+    (void)state;
+    bgp_set_peers(f->bgp, peers, ARRAY_SIZE(peers));
+    router_establish_from(f, &first, "a", 0x7f000003, port);
+    router_establish_from(f, &second, "b", 0x7f000003, port);
+    assert_int_equal(engine_view(f, "a").state, BGP_STATE_ESTABLISHED);
+    engine_free(f);
+    router_free(&first);
+    router_free(&second);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_end_of_rib_waits), cmocka_unit_test(test_bytes_one_by_one),
-        cmocka_unit_test(test_bad_marker),       cmocka_unit_test(test_slow_router),
-        cmocka_unit_test(test_refresh),          cmocka_unit_test(test_changes),
-        cmocka_unit_test(test_shutdown),         cmocka_unit_test(test_silent_end_is_up_to_date),
-        cmocka_unit_test(test_bfd_down_is_told), cmocka_unit_test(test_refused),
-        cmocka_unit_test(test_unnumbered),       cmocka_unit_test(test_next_hops),
+        cmocka_unit_test(test_end_of_rib_waits),
+        cmocka_unit_test(test_bytes_one_by_one),
+        cmocka_unit_test(test_bad_marker),
+        cmocka_unit_test(test_slow_router),
+        cmocka_unit_test(test_refresh),
+        cmocka_unit_test(test_changes),
+        cmocka_unit_test(test_shutdown),
+        cmocka_unit_test(test_silent_end_is_up_to_date),
+        cmocka_unit_test(test_bfd_down_is_told),
+        cmocka_unit_test(test_refused),
+        cmocka_unit_test(test_unnumbered),
+        cmocka_unit_test(test_next_hops),
         cmocka_unit_test(test_listener),
+        cmocka_unit_test(test_listener_selects_by_source_address),
+        cmocka_unit_test(test_listener_prefers_a_peer_without_a_session),
     };
 
     log_set_silent();
