@@ -228,7 +228,7 @@ foreach name, entry : {
   'kube/kube_events': [fake_client],
   'kube/kube_events_fsm': [kube],
   'kube/kube_exec': [kube],
-  'kube/kube_watch': [kube, 'ci'],
+  'kube/kube_watch': [fake_clock, kube],
   'kube/kube_h1_wire': [kube],
   'kube/kube_h2': [kube],
   'kube/kube_lease': [fake_client],

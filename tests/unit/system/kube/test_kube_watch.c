@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "../net/fake_clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -233,10 +234,16 @@ static void reply(struct world *w, const char *path, unsigned status, const char
     free(f);
 }
 
+static void let_time_pass(struct world *w)
+{
+    fake_clock.ns += 10 * NS_PER_MS;
+    event_base_loop(w->base, EVLOOP_NONBLOCK);
+}
+
 static void wait_for_call(struct world *w)
 {
     while (w->client.call == NULL)
-        event_base_loop(w->base, EVLOOP_ONCE);
+        let_time_pass(w);
 }
 
 static void test_watch_list(void **state)
@@ -486,7 +493,7 @@ static void test_one_object_is_read_in_full(void **state)
     reply(&w, "/api/v1/nodes/ours", 503, "");
     assert_told(&w, "");
     while (w.client.fetch == NULL)
-        event_base_loop(w.base, EVLOOP_ONCE); /* again, after a second */
+        let_time_pass(&w); /* again, after a second */
     reply(&w, "/api/v1/nodes/ours", 200, NODE("ours", "1", OFFLINE));
     assert_told(&w, "new ours " NODE("ours", "1", OFFLINE) ", synced");
     assert_true(is_offline(&w, "ours"));
@@ -496,7 +503,7 @@ static void test_one_object_is_read_in_full(void **state)
     reply(&w, "/api/v1/nodes/ours", 200, NODE("ours", "6", ""));
     assert_told(&w, "change ours " NODE("ours", "6", ""));
     while (w.client.fetch == NULL)
-        event_base_loop(w.base, EVLOOP_ONCE); /* it has changed since it was requested */
+        let_time_pass(&w); /* it has changed since it was requested */
     reply(&w, "/api/v1/nodes/ours", 404, "{}");
     say(&w, EVENT("DELETED", NODE("ours", "8", "")));
     assert_told(&w, "gone ours");
@@ -515,7 +522,7 @@ static void test_all_are_read_in_full_when_get_is_refused(void **state)
     say_end(&w, 0);
     for (int i = 0; i < 3; i++) {
         while (w.client.fetch == NULL)
-            event_base_loop(w.base, EVLOOP_ONCE);
+            let_time_pass(&w);
         assert_non_null(strstr(w.client.accept, "PartialObjectMetadata"));
         reply(&w, "/api/v1/nodes/ours", 403, "{}");
     }
@@ -554,6 +561,29 @@ static void test_all_are_read_in_full_when_they_are_wanted(void **state)
     kube_watch_want_all(w.watch, OBJ_NODE); /* no effect */
     assert_non_null(w.client.call);
     assert_told(&w, "");
+    world_done(&w);
+}
+
+/* The speaker asks for whole Nodes at each change of an L2Advertisement. */
+static void test_whole_objects_are_listed_only_once(void **state)
+{
+    static const struct kube_selection metadata = {
+        .kind = OBJ_NODE, .only_metadata = true, .as_protobuf = true};
+    struct world w;
+
+    (void)state;
+    world_init(&w, &metadata);
+    for (unsigned lists = 1; lists <= 2; lists++) {
+        assert_false(kube_watch_has_all(w.watch, OBJ_NODE));
+        say_head(&w, 200);
+        say(&w, NODE_LIST(NODE("other", "2", "")));
+        say_end(&w, 0);
+        kube_watch_want_all(w.watch, OBJ_POD);
+        assert_int_equal(kube_watch_stats(w.watch, 0, mono_now()).lists, lists);
+        kube_watch_want_all(w.watch, OBJ_NODE);
+        assert_int_equal(kube_watch_stats(w.watch, 0, mono_now()).lists, 2);
+    }
+    assert_true(kube_watch_has_all(w.watch, OBJ_NODE));
     world_done(&w);
 }
 
@@ -663,6 +693,7 @@ int main(void)
         cmocka_unit_test(test_one_object_is_read_in_full),
         cmocka_unit_test(test_all_are_read_in_full_when_get_is_refused),
         cmocka_unit_test(test_all_are_read_in_full_when_they_are_wanted),
+        cmocka_unit_test(test_whole_objects_are_listed_only_once),
         cmocka_unit_test(test_undecodable_service),
         cmocka_unit_test(test_large_object),
     };
