@@ -374,6 +374,7 @@ foreach name, entry : {
   'speaker/speaker_reports': [speaker_bench, speaker_router, speaker],
   'webhook/admission': [config_world, webhook],
   'web/web_wire': [web],
+  'webhook/admission_upgrade': [config_world, webhook],
   'webhook/admission_wire': [webhook],
   'webhook/conversion_wire': [webhook],
   'webhook/webhook_certs': [webhook],

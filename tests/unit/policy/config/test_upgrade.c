@@ -17,7 +17,8 @@ enum { ENTRIES_MAX = 6 };
 
 struct entry {
     const char *kind, *name, *spec;
-    const char *edit; /* the spec after an edit with kubectl, or NULL */
+    const char *edit;      /* the spec after an edit with kubectl, or NULL */
+    const char *peer_from; /* the annotation, or NULL */
 };
 
 #define ENTRY(kind_, name_, spec_) .kind = kind_, .name = name_, .spec = spec_
@@ -27,6 +28,8 @@ struct entry {
     ENTRY("bgp", name, "{'ipAddressPools':[" pools "],'peers':[" peers "]}")
 #define PEER(name, host, more)                                                                     \
     ENTRY("peer", name, "{'myASN':1,'peerASN':2,'peerAddress':'198.18.0." host "'" more "}")
+#define UNNUMBERED(name, more) ENTRY("peer", name, "{'myASN':1,'peerASN':2" more "}")
+#define OTHER_PASSWORD ",'password':'other'"
 #define PASSWORD ",'password':'secret'"
 
 static void add_quoted(struct text *t, const char *s, const char *quote)
@@ -44,6 +47,8 @@ static void add_annotations(struct text *t, const struct entry *e)
 {
     text_add(t, "{'" CHART_ANNOTATION_ENTRY "':'");
     add_quoted(t, e->spec, "");
+    if (e->peer_from != NULL)
+        text_printf(t, "','steellb.io/peer-from':'%s", e->peer_from);
     text_add(t, "'}");
 }
 
@@ -207,6 +212,30 @@ static void no_partial_state_changes_an_announcement(void **state)
     }
 }
 
+/* The second peer is renamed. The first one must neither stand in for it nor lend it a password. */
+static void tells_routers_with_the_same_address_apart(void **state)
+{
+    static const struct entry pairs[][2] = {
+        {{UNNUMBERED("o", ",'interface':'eth0'" OTHER_PASSWORD)},
+         {UNNUMBERED("p", ",'interface':'eth1'" PASSWORD)}},
+        {{PEER("o", "1", ",'vrf':'red'" OTHER_PASSWORD)},
+         {PEER("p", "1", ",'vrf':'blue'" PASSWORD)}},
+        {{UNNUMBERED("o", ""), .peer_from = "gateway"},
+         {UNNUMBERED("p", ""), .peer_from = "gateway-ipv6"}},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
+        const struct entry old[ENTRIES_MAX] = {
+            {POOL("a", "0/24")}, {BGP("r", "'a'", "'o','p'")}, pairs[i][0], pairs[i][1]};
+        struct entry new[ENTRIES_MAX] = {
+            {POOL("a", "0/24")}, {BGP("r", "'a'", "'o','q'")}, pairs[i][0], pairs[i][1]};
+
+        new[3].name = "q";
+        check_all_states(old, new);
+    }
+}
+
 static void takes_no_more_from_the_notice_than_it_must(void **state)
 {
     static const struct {
@@ -216,18 +245,18 @@ static void takes_no_more_from_the_notice_than_it_must(void **state)
         /* Helm could not shrink the pool. */
         {{{POOL("a", "0/24")}, {L2("l", "")}}, {{POOL("a", "0/25")}, {L2("l", "")}}, "[l2][l2]"},
         /* The pool was shrunk after the failure. */
-        {{{POOL("a", "0/24"), "{'addresses':['192.0.2.0/25']}"}, {L2("l", "")}},
+        {{{POOL("a", "0/24"), .edit = "{'addresses':['192.0.2.0/25']}"}, {L2("l", "")}},
          {{POOL("a", "0/24")}, {L2("l", "")}},
          "[l2][none]"},
         /* An edit caused the failure, and stays in effect. */
         {{{POOL("a", "0/24")},
           {POOL("b", "0/24")},
           {BGP("r", "'b'", "'p'")},
-          {PEER("p", "1", ""), "{'myASN':1,'peerASN':3,'peerAddress':'198.18.0.1'}"}},
+          {PEER("p", "1", ""), .edit = "{'myASN':1,'peerASN':3,'peerAddress':'198.18.0.1'}"}},
          {{POOL("b", "0/24")}, {BGP("r", "'b'", "'p'")}, {PEER("p", "1", "")}},
          "[ 198.18.0.1/3/][ 198.18.0.1/3/]"},
         /* An edit overlaps the new pool. */
-        {{{POOL("a", "0/25"), "{'addresses':['192.0.2.0/24']}"},
+        {{{POOL("a", "0/25"), .edit = "{'addresses':['192.0.2.0/24']}"},
           {POOL("b", "128/25")},
           {L2("l", "")}},
          {{POOL("a", "0/25")}, {POOL("b", "128/25")}, {L2("l", "")}},
@@ -261,6 +290,19 @@ static void takes_no_more_from_the_notice_than_it_must(void **state)
     }
 }
 
+static void keeps_the_objects_outside_helm(void **state)
+{
+    static const struct entry old[ENTRIES_MAX] = {{POOL("a", "0/25")}};
+    static const struct entry new[ENTRIES_MAX] = {{POOL("b", "0/25")}};
+    CLEANUP(text_done) struct text lines = {0};
+
+    (void)state;
+    text_add(&lines, "pool own {'addresses':['192.0.2.128/25']}\nl2 own {}\n");
+    add_state(&lines, old, new, 1);
+    add_notice(&lines, new);
+    expect(text_str(&lines), CONFIG_UPGRADE_ALL_KINDS, "[l2][l2]");
+}
+
 static void ignores_a_damaged_notice(void **state)
 {
     static const char *const texts[] = {"", "{}", "[1]", "[{}]"};
@@ -280,7 +322,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_partial_state_changes_an_announcement),
+        cmocka_unit_test(tells_routers_with_the_same_address_apart),
         cmocka_unit_test(takes_no_more_from_the_notice_than_it_must),
+        cmocka_unit_test(keeps_the_objects_outside_helm),
         cmocka_unit_test(ignores_a_damaged_notice),
     };
 
