@@ -77,8 +77,9 @@ class Spread(Site):
         self.net.run("lan", "ip", "link", "set", name, "master", "br0")
 
 
-def drop(site, name, match, hook="input"):
-    site.net.run(name, "nft", "-f", "-", stdin=f"table inet wall {{ chain c {{ type filter hook {hook} priority 0; {match} drop; }}; }}")
+def drop(site, name, match, hook="input", priority=0):
+    site.net.run(name, "nft", "-f", "-",
+                 stdin=f"table inet wall {{ chain c {{ type filter hook {hook} priority {priority}; {match} drop; }}; }}")
 
 
 def block_gossip(site, name):

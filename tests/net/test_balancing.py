@@ -166,13 +166,15 @@ def test_a_restarted_speaker_keeps_the_buckets(site):
 def test_a_peer_that_misses_its_tests_keeps_its_connections_and_its_share(site):
     """A full link drops large packets first."""
     connections = site.open(20)
-    drop(site, OWNER, "tcp dport 9 meta length > 100", "output")
+    for name in TARGET, THIRD:
+        drop(site, name, f"ether saddr {site.net.mac(OWNER, 'eth0')} tcp dport 9 meta length > 100", "prerouting", "raw")
     returned = Counter(site.net, [OWNER], "tcp dport 9 meta length 60 ip6 hoplimit 20")
     with busy(connections):
         site.until_status(OWNER, lambda s: "does not return test packets" in s.get("reason", ""))
     assert all(set(site.shares(100, ip)) == set(NODES) for ip in VIPS)
     until(lambda: returned() >= 2, 3 * PATIENCE, "small tests return", step=0.5)
-    pass_again(site, OWNER)
+    for name in TARGET, THIRD:
+        pass_again(site, name)
     site.until_used(*NODES)
     assert broken(connections) == 0
 
