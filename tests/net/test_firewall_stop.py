@@ -54,3 +54,10 @@ def test_the_table_exists_only_beside_the_proxy_and_ends_with_the_speaker(site):
     check_reload(site.net, "oak")
     site.stop("oak", deletes_pod=True)
     assert anchors(site) == []
+
+
+def test_the_table_exists_only_with_protection(site):
+    """Some versions of nft cannot print an owned table as JSON."""
+    site.start(flags=["--protect-connections=false"])
+    site.until_active()
+    assert anchors(site) == []

@@ -129,7 +129,7 @@ static int run_round(struct rules_server *s, struct rd request, struct wr *reply
     r = open_netlink(s);
     if (r == 0)
         r = relay_round_run(s->nl, round, s->packet_fd);
-    if (r == 0 && round->writes && round->has_table)
+    if (r == 0 && round->writes && round->has_table && t->notes_opened) /* with protection */
         nat_anchor_hold(&s->anchor, s->nl, s->options->owner, t->family);
     relay_reply_write(reply, round);
     ip_list_done(&round->moved);
