@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.portability, pytest.mark.skipif(bool(netns.missing(("i
 FOUR = (*NODES, "ash")
 
 
-@pytest.mark.parametrize("commit", ["a522f3e0", "5d5c8abd", "6248495e", "3bb6b941"])
+@pytest.mark.parametrize("commit", ["a522f3e0", "5d5c8abd", "6248495e", "3bb6b941", "1a29b0bf"])
 def test_no_connection_breaks(net, commit):
     """Each batch is silent until its turn, so no node has learned its flows."""
     def batch():
@@ -103,6 +103,22 @@ def test_a_release_that_gives_nothing_back(net, old):
             site.mend("oak")
             until(lambda: entries(site, "fir" if old == "elm" else "oak") == 0, 3 * PATIENCE, "one node has the connections")
             time.sleep(2)
+        assert broken(connections, 20000) == 0
+
+
+@pytest.mark.parametrize("old", NODES)
+def test_connections_are_adopted_and_given_back_beside_the_latest_release(net, old):
+    earlier = str(program_of("1a29b0bf"))
+    with Spread(net, NODES, ["fir"]) as site:
+        for name in NODES:
+            site.start(name, program=earlier if name == old else binary())
+        site.until_active()
+        connections = protected(site)
+        with busy(connections):
+            die(site)
+            until_counts(site, "fir", adopted=len(connections))
+            site.mend("oak")
+            until(lambda: entries(site, "fir") == 0, 3 * PATIENCE, "fir has given the connections back")
         assert broken(connections, 20000) == 0
 
 
