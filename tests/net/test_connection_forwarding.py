@@ -373,8 +373,9 @@ def test_a_filter_of_source_ips_keeps_it_off(idle):
     assert broken(connections) == len(connections)
 
 
-@pytest.mark.parametrize(("small", "large"), [("1400", "1500"), ("1500", "9000")])
+@pytest.mark.parametrize(("small", "large"), [("1400", "1500"), ("1499", "1500"), ("1500", "9000")])
 def test_a_node_with_a_smaller_mtu_is_not_asked(idle, small, large):
+    """Like many network cards, a veth receives a little more than its MTU."""
     for name in NODES:
         idle.net.run("lan", "ip", "link", "set", name, "mtu", large)
         idle.net.run(name, "ip", "link", "set", "eth0", "mtu", small if name == "elm" else large)
@@ -383,19 +384,38 @@ def test_a_node_with_a_smaller_mtu_is_not_asked(idle, small, large):
     idle.until_status("fir", lambda s: "elm does not return test packets" in s.get("reason", "") and verified(s) == 2)
 
 
-def test_a_cached_path_mtu_is_named_with_its_remedy(idle):
-    """elm is told that an echo reply to fir was too big. Its kernel then drops full-size copies for fir."""
-    elm, fir = idle.at["elm"][0], idle.at["fir"][0]
-    quoted = struct.pack("!BxH4xBB2x4s4s8x", 0x45, 1500, 64, socket.IPPROTO_ICMP, socket.inet_aton(elm), socket.inet_aton(fir))
-    body = struct.pack("!2xH", 1492) + quoted
-    checksum = -(0x0304 + int.from_bytes(body, "big")) % 0xffff
-    with InNamespace(idle.net._name("fir")), socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_ICMP) as s:
-        s.sendto(struct.pack("!BBH", 3, 4, checksum) + body, (elm, 0))
-    until(lambda: "mtu 1492" in idle.net.run("elm", "ip", "route", "get", fir), PATIENCE, "the cached path MTU")
+def test_a_switch_with_a_smaller_mtu_fails_the_test(idle):
+    idle.net.run("lan", "ip", "link", "set", "elm", "mtu", "1400")
     idle.start()
-    idle.until_status("fir", lambda s: f"path MTU that it has cached for {fir} (run `ip -4 route flush cache`" in s.get("reason", ""))
-    idle.net.run("elm", "ip", "-4", "route", "flush", "cache")
+    idle.until_status("fir", lambda s: "elm does not return test packets" in s.get("reason", "") and verified(s) == 2)
+
+
+def cache_path_mtu(site, name, peer):
+    """The node is told that its echo replies to the peer were too big. A hostNetwork Pod hears that about a masqueraded client."""
+    ends = [socket.inet_pton(family, site.at[n][k]) for k, family in enumerate((socket.AF_INET, socket.AF_INET6)) for n in (name, peer)]
+    errors = ((socket.AF_INET, 1, with_checksum(struct.pack("!BB2xI BxH4xBB2x4s4s 8x", 3, 4, 1420, 0x45, 1500, 64, 1, *ends[:2]), 2)),
+              (socket.AF_INET6, 58, struct.pack("!B3xI B3xHBB16s16s B7x", 2, 1420, 0x60, 1460, 58, 64, *ends[2:], 129)))
+    for to, (family, protocol, error) in zip(site.at[name], errors, strict=True):
+        with InNamespace(site.net._name(peer)), socket.socket(family, socket.SOCK_RAW, protocol) as s:
+            s.sendto(error, (to, 0))
+    until(lambda: all("mtu 1420" in site.net.run(name, "ip", "route", "get", ip) for ip in site.at[peer]), PATIENCE, "the cached MTUs")
+
+
+def test_a_cached_path_mtu_fails_no_test_and_stops_no_search(idle):
+    """fir's peers cannot return full-size packets to it. Each connection starts its search with such a packet."""
+    for name in "oak", "elm":
+        cache_path_mtu(idle, name, "fir")
+    idle.start()
     idle.until_active()
+    for entry, then in ("oak", "fir"), ("elm", "fir"), ("fir", "elm"):
+        for family in "-4", "-6":
+            idle.net.run("client", "ip", family, "route", "flush", "cache")
+        connections = idle.open_through(entry, 2)
+        sizes = [client.getsockopt(TCP, socket.TCP_MAXSEG) for client, _ in connections]
+        assert min(sizes) > 1420
+        idle.steer(then)
+        for connection, size, segments in zip(connections, sizes, (1, 8, 1, 8), strict=True):
+            assert broken([connection], size * segments) == 0
 
 
 def test_a_kernel_without_dup(idle, tmp_path):

@@ -9,7 +9,7 @@
 #include <string.h>
 
 enum { PROTOCOL_TCP = 6, IP_LEN = 20, IPV6_LEN = 40, TCP_LEN = 20, ORDINARY_TTL = 64 };
-enum { TCP_RST = 4, TCP_SYN_ONLY = 2, TCP_SYN_ACK = 18 };
+enum { TCP_RST = 4, TCP_RST_ACK = 20, TCP_SYN_ONLY = 2, TCP_SYN_ACK = 18 };
 #define JIFFIES_NS (20 * NS_PER_MS) /* the kernel's times are this coarse */
 
 bool relay_host_eq(const struct relay_host *a, const struct relay_host *b)
@@ -83,14 +83,14 @@ static void write_segment(struct wr *w, const struct segment *s, size_t len)
     wr_fill16(w, checksum, sum_to_checksum(sum_since(w, addresses) + PROTOCOL_TCP + tcp_len));
 }
 
-void relay_test_write(struct wr *w, struct ip to, size_t len)
+void relay_test_write(struct wr *w, struct ip to, size_t len, enum relay_ttl ttl)
 {
     const struct segment s = {.from = relay_test_source(to.family),
                               .to = to,
                               .from_port = RELAY_TEST_PORT,
                               .to_port = RELAY_TEST_PORT,
-                              .ttl = RELAY_TTL_ASK,
-                              .flags = TCP_RST};
+                              .ttl = (uint8_t)ttl,
+                              .flags = len > RELAY_TEST_MIN ? TCP_RST_ACK : TCP_RST};
 
     write_segment(w, &s, len);
 }

@@ -118,8 +118,9 @@ struct relay_traffic {
 
 /* The source IP of test packets. Like that of a client, it belongs to no node. */
 struct ip relay_test_source(enum ip_family family);
-/* Writes an IP packet of `len` bytes with a TCP reset, which a host without the rules ignores. */
-void relay_test_write(struct wr *w, struct ip to, size_t len);
+/* Writes an IP packet of `len` bytes with a TCP reset, which a host without the rules ignores.
+ * Above RELAY_TEST_MIN it has the flag ACK, which says that a small one follows. */
+void relay_test_write(struct wr *w, struct ip to, size_t len, enum relay_ttl ttl);
 
 /* An element of the kernel's set of forwarded connections. */
 struct relay_flow {

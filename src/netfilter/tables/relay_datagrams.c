@@ -26,8 +26,7 @@ enum {
     LEARNED_MS = TELL_MS + 120000, /* conntrack keeps an idle flow for two minutes */
     COPIES_PER_SECOND = 20000,
     DNS_PORT = 53,
-    LENGTH_AT = 2, /* in the IPv4 header */
-    FRAGMENT_AT = 6,
+    FRAGMENT_AT = 6, /* in the IPv4 header */
 };
 
 static void load_flow_at(struct nft_batch *b, const struct relay_table *t,
@@ -108,12 +107,6 @@ static void put_learn(struct nft_batch *b, const struct relay_table *t)
     nft_verdict(b, NF_DROP);
 }
 
-static void if_length(struct nft_batch *b, uint32_t op, uint16_t length)
-{
-    nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_NETWORK_HEADER, LENGTH_AT, 2);
-    nft_if(b, op, &(uint16_t){htons(length)}, 2);
-}
-
 /* For a flow that no peer keeps. */
 static void put_new(struct nft_batch *b, const struct relay_table *t)
 {
@@ -134,8 +127,8 @@ static void put_stray(struct nft_batch *b, const struct relay_table *t)
     if (t->family == IP_V4 && t->least_mtu < t->mtu) {
         nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_NETWORK_HEADER, FRAGMENT_AT, 2);
         nft_if_equal(b, &(uint16_t){0}, 2);
-        if_length(b, NFT_CMP_GT, t->least_mtu);
-        if_length(b, NFT_CMP_LTE, t->mtu);
+        relay_if_length(b, NFT_CMP_GT, t->least_mtu);
+        relay_if_length(b, NFT_CMP_LTE, t->mtu);
         nft_go(b, NFT_GOTO, "udp_new");
     }
 

@@ -338,9 +338,8 @@ static size_t full_size(const char *interface, struct ip peer)
 
 /* A packet that cannot be sent is a failed test. */
 static void send_test(int fd, const struct relay_round *round, const struct relay_host *peer,
-                      bool is_small)
+                      size_t size, enum relay_ttl ttl)
 {
-    const size_t size = is_small ? RELAY_TEST_MIN : full_size(round->table.interface, peer->ip);
     CLEANUP(xfreep) uint8_t *bytes = xmalloc(size);
     struct wr w = wr_to(bytes, size);
     struct sockaddr_ll to = {
@@ -351,7 +350,7 @@ static void send_test(int fd, const struct relay_round *round, const struct rela
     };
 
     memcpy(to.sll_addr, peer->mac, MAC_LEN);
-    relay_test_write(&w, round->test_to, size);
+    relay_test_write(&w, round->test_to, size, ttl);
     (void)sendto(fd, bytes, w.len, 0, (const struct sockaddr *)&to, sizeof(to));
 }
 
@@ -460,9 +459,16 @@ int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet
     if (round->writes || (m->traffic.arrivals != arrivals && !m->drops_copies))
         m->drops_copies = restamp_table_update(nl, round->table.name, round->table.interface) < 0;
     for (size_t i = 0; i < round->table.peers.count; i++) {
-        if ((round->work[i] & RELAY_TEST) != 0)
-            send_test(packet_fd, round, &round->table.peers.hosts[i],
-                      (round->work[i] & RELAY_SMALL) != 0);
+        const struct relay_host *peer = &round->table.peers.hosts[i];
+        const bool is_small = (round->work[i] & RELAY_SMALL) != 0;
+
+        if ((round->work[i] & RELAY_TEST) == 0)
+            continue;
+        if (!is_small)
+            send_test(packet_fd, round, peer, full_size(round->table.interface, peer->ip),
+                      RELAY_TTL_ASK);
+        send_test(packet_fd, round, peer, RELAY_TEST_MIN,
+                  is_small ? RELAY_TTL_ASK : RELAY_TTL_DONE);
     }
     forget_flows(nl, round);
     nudge_clients(nl, round);

@@ -49,6 +49,14 @@ void relay_if_ttl(struct nft_batch *b, uint32_t op, uint8_t ttl)
     nft_if(b, op, &ttl, 1);
 }
 
+void relay_if_length(struct nft_batch *b, uint32_t op, uint16_t length)
+{
+    const bool is_v4 = b->family == NFPROTO_IPV4; /* IPv6 does not count its header */
+
+    nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_NETWORK_HEADER, is_v4 ? 2 : 4, 2);
+    nft_if(b, op, &(uint16_t){htons(is_v4 ? length : (uint16_t)(length - 40))}, 2);
+}
+
 void relay_if_flags(struct nft_batch *b, uint8_t mask, uint8_t value)
 {
     nft_if_protocol(b, IPPROTO_TCP);

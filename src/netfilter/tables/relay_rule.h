@@ -15,6 +15,7 @@ uint32_t relay_load_tuple(struct nft_batch *b, enum ip_family family, uint8_t pr
 uint32_t relay_load_flow(struct nft_batch *b, const struct relay_table *t); /* TCP */
 void relay_if_above(struct nft_batch *b, uint32_t per_second, uint32_t burst);
 void relay_if_ttl(struct nft_batch *b, uint32_t op, uint8_t ttl);
+void relay_if_length(struct nft_batch *b, uint32_t op, uint16_t length);
 void relay_if_flags(struct nft_batch *b, uint8_t mask, uint8_t value);
 
 void relay_count_in(struct nft_batch *b, const char *counter);

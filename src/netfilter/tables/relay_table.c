@@ -31,6 +31,7 @@ enum {
     FLOW_IDLE_MS = 900000,
     SMALL_SET_MAX = 65540,
     LIKELY_MS = 10000,
+    FITS_MS = 500,
     DOUBT_MS = 2000,
     DOUBT_KEPT_MS = 60000,
     NEWS_MS = 3000,                         /* the speaker reads these sets at least every 2 s */
@@ -329,6 +330,19 @@ static void put_classify(struct nft_batch *b, const struct relay_table *t)
 /* A test packet makes two round trips, so that the rules of both nodes send and receive it. */
 static void put_test(struct nft_batch *b, const struct relay_table *t)
 {
+    /* A copy cannot exceed a cached path MTU, so a large test only admits the small one after it.
+     */
+    relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_ASK);
+    relay_if_flags(b, TCP_ACK, TCP_ACK);
+    relay_if_length(b, NFT_CMP_LTE, t->mtu);
+    relay_load_mac(b, RELAY_SENDER);
+    nft_change_set(b, NFT_DYNSET_OP_UPDATE, "fits");
+    nft_verdict(b, NF_DROP);
+
+    relay_load_mac(b, RELAY_SENDER);
+    nft_if_in(b, "fits");
+    relay_bounce(b, RELAY_TTL_DONE, RELAY_TTL_MISS);
+
     relay_bounce(b, RELAY_TTL_ASK, RELAY_TTL_MISS);
     relay_bounce(b, RELAY_TTL_MISS, RELAY_TTL_DIRECT);
     relay_bounce(b, RELAY_TTL_DIRECT, RELAY_TTL_GONE);
@@ -603,6 +617,7 @@ static void put_sets(struct nft_batch *b, const struct relay_table *t)
         {RELAY_SERVED_SET, "aapp", NULL, DYNAMIC, FLOW_IDLE_MS, FLOWS_MAX},
         {"doubted", "aapp", NULL, DYNAMIC, DOUBT_KEPT_MS, SMALL_SET_MAX},
         {"just_doubted", "aapp", NULL, DYNAMIC, DOUBT_MS, SMALL_SET_MAX},
+        {"fits", "e", NULL, DYNAMIC, FITS_MS, SMALL_SET_MAX},
         {RELAY_ECHO_SET, "ea", NULL, DYNAMIC, RELAY_LEASE_MS, FLOWS_MAX},
     };
 

@@ -198,11 +198,10 @@ static char *fault_of(const struct census *c, const struct relay_peer *p)
         return p->is_blocked ? xstrdup("has clients on another link, but no address there") : NULL;
     if (!relay_peer_has_failed(p))
         return xstrdup("is being tested");
-    return xasprintf("does not return test packets; check for a dead link, a smaller MTU, a path "
-                     "MTU that it has cached for %s (run `ip -%d route flush cache` there), and a "
+    return xasprintf("does not return test packets; check for a dead link, a smaller MTU, and a "
                      "switch or firewall that drops TCP from any source to %s, on port 9 or the "
                      "Services' ports (on Proxmox, set nf_conntrack_allow_invalid)",
-                     ip_format(l->self.ip).s, (int)l->family, ip_format(l->test_to).s);
+                     ip_format(l->test_to).s);
 }
 
 bool relay_member_has_left(const struct membership *m, const char *node)

@@ -77,12 +77,12 @@ static void test_packets_have_valid_checksums(void **state)
     struct wr w = wr_to(bytes, sizeof(bytes));
 
     (void)state;
-    relay_test_write(&w, ip_v4(0xc0000201), 1500);
+    relay_test_write(&w, ip_v4(0xc0000201), 1500, RELAY_TTL_ASK);
     assert_int_equal(w.len, 1500);
     assert_int_equal(sum_to_checksum(rd_sum(rd_from(bytes, 20))), 0);
     assert_int_equal(sum_to_checksum(rd_sum(rd_from(bytes + 12, 1488)) + TCP + 1480), 0);
     w = wr_to(bytes, sizeof(bytes));
-    relay_test_write(&w, (struct ip){UINT64_C(0x20010db800000000), 1, IP_V6}, 60);
+    relay_test_write(&w, (struct ip){UINT64_C(0x20010db800000000), 1, IP_V6}, 60, RELAY_TTL_DONE);
     assert_int_equal(w.len, 60);
     assert_int_equal(sum_to_checksum(rd_sum(rd_from(bytes + 8, 52)) + TCP + 20), 0);
 }
