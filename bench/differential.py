@@ -4,10 +4,12 @@
 
     bench/differential.py                                                   30 minutes with a new seed
     bench/differential.py --seed 7 --events migrate,stall_node+pause_node   only these two rounds, in this order
+    bench/differential.py --events toggle_dmz,crash_speaker@spare           an event on the node with this role
     bench/differential.py --mild --clients 24                               over 1,000 long connections, and no node dies
 
 The exit status is 1 if a connection breaks, hangs or gets another's data only with the defaults, or if the defaults lose a long
-connection whose Pod lives. These faults go to stdout, and the events go to stderr.
+connection whose Pod lives. It is also 1 if a closed connection stays in conntrack or in the status, or if a connection that counts as
+protected or kept is lost. These faults go to stdout, and the events go to stderr.
 """
 import argparse
 import collections
@@ -31,27 +33,31 @@ from clients import names_from, positive, save_logs
 from clients_cluster import Cluster, container
 from clients_meter import say
 from clients_network import Layout
-from differential_client import Client
-from differential_events import Events
+from differential_client import CLOSING_KINDS, DORMANT, Client
+from differential_events import ROLES, Events
 from differential_site import Site
-from differential_verdict import Outcome, faults
+from differential_verdict import VISITING, Breach, Failure, Outcome, faults
 from lab import images, runtime
 from lab.kubelets import Lab
 
 SIDES = {"defaults": "steellb", "control": "no-netadmin"}
 END = "end"
 EXAMPLES = 3  # connections that are printed for each Service and kind of client
+VISITORS = 8  # for each of their Services
 Pipe = multiprocessing.connection.Connection
 
 
 def rounds(text: str) -> list[str]:
-    names_from([*Events.WEIGHTS])(text.replace("+", ","))
+    for name, has_role, role in (event.partition("@") for event in text.replace("+", ",").split(",")):
+        names_from([*Events.WEIGHTS])(name)
+        if has_role:
+            names_from([*ROLES])(role)
     return text.split(",")
 
 
 def parse_options() -> argparse.Namespace:
     ap = common.parser(__doc__)
-    ap.epilog = "events: " + " ".join(Events.WEIGHTS)
+    ap.epilog = "events: " + " ".join(Events.WEIGHTS) + "\nroles: spare (no Pods), edge (Pods and the DMZ link), inner (Pods)"
     ap.add_argument("--seed", type=int, default=random.randrange(10**6), help="selects the events; random by default")
     ap.add_argument("--minutes", type=positive, default=30)
     ap.add_argument("--events", type=rounds, help="play these once, instead of random ones; + joins events to one round")
@@ -66,18 +72,29 @@ def parse_options() -> argparse.Namespace:
     return ap.parse_args()
 
 
+def clients_of(site: Site, count: int) -> Client:
+    client = Client(site.net._name("user"), site.titles, site.sources, count)
+    with_pods = {ip: title for ip, title in site.titles.items() if ip not in site.vm_ips}
+    client.add(with_pods, (DORMANT, *CLOSING_KINDS), count)
+    client.add(site.visited, [VISITING], VISITORS)
+    return client
+
+
 def run_side(side: str, folder: str, options: argparse.Namespace, pipe: Pipe) -> None:
     """Runs in a process of its own. It answers each round with the outcome. END is the last one."""
     with contextlib.redirect_stdout(sys.stderr), Lab(lambda target: shutil.copytree(folder, target, dirs_exist_ok=True), with_ours=False,
                                                      proxy_mode=options.proxy_mode, dual_stack=options.ipv6) as lab:
         cluster = Cluster(lab, Layout(3), options)
         cluster.container = container(args=["named"])
-        site = Site(cluster)
+        roles = random.Random(options.seed).sample(cluster.nodes, len(ROLES))
+        say(", ".join(f"{role}: {node}" for role, node in zip(ROLES, roles, strict=True)))
+        site = Site(cluster, edge=roles[:2])
         cluster.install(SIDES[side])
         site.add_services()
-        client = Client(lab.net._name("user"), site.titles, site.sources, options.clients,
-                        dormant=[ip for ip in site.titles if ip not in site.vm_ips])
-        events = Events(site, client, options.seed, forwards=side == "defaults")
+        client = clients_of(site, options.clients)
+        if side == "defaults":
+            client.describe = site.state.describe
+        events = Events(site, client, roles, options.seed, forwards=side == "defaults")
         with client, contextlib.suppress(EOFError, BrokenPipeError):
             client.check()
             failures, answers = client.take_results()
@@ -86,12 +103,12 @@ def run_side(side: str, folder: str, options: argparse.Namespace, pipe: Pipe) ->
             began = time.monotonic()
             while True:
                 names = pipe.recv()
-                outcome = events.finish() if names == END else events.play(names)
-                outcome.lasting = len(client.long_flows(opened_before=began))
+                outcome = events.finish(began) if names == END else events.play(names)
                 if options.logs:
                     save_logs(lab.folder, options.logs / side)
                     with open(options.logs / side / "failures.log", "a") as log:
                         log.writelines(f"{outcome.event}: {f.service}, {f.kind}: {f.details}\n" for f in outcome.failures)
+                        log.writelines(f"{outcome.event}: {b.reason}: {b.details}\n" for b in outcome.breaches)
                 pipe.send(outcome)
 
 
@@ -129,7 +146,9 @@ def summary(outcome: Outcome) -> str:
 def report(heading: str, defaults: Outcome, control: Outcome) -> int:
     """Prints the faults of one round, and returns their number."""
     say(f"{heading}: defaults: {summary(defaults)}; control: {summary(control)}")
-    groups = collections.defaultdict(list)
+    groups: dict[str, list[Failure | Breach]] = collections.defaultdict(list)
+    for breach in defaults.breaches:
+        groups[breach.reason].append(breach)
     for reason, failure in faults(defaults, control):
         groups[f"{failure.kind} clients of '{failure.service}' {failure.harm.name.lower().replace('_', ' ')} {reason}"].append(failure)
     for text, failures in groups.items():

@@ -1,23 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
 """The events of differential.py. Their sequence depends only on the seed.
 
-To add an event, write a method that takes a node, and list it in MILD or SEVERE. It must draw the same random numbers on both sides, and
-return when the Services should work again. Before it ends a Pod, it adds the Pod's name to `client.ended`.
+To add an event, write a method that takes a node, and list it in MILD, SEVERE or LINGERING. It must draw the same random numbers on both
+sides, and return when the Services should work again. Before it ends a Pod, it adds the Pod's name to `client.ended`.
 """
 import contextlib
 import os
 import random
 import signal
 import socket
+import subprocess
 import time
 import typing
 
-from clients_cluster import LABELS, PROXY_S, is_running, wait
+from clients_cluster import LABELS, PROXY_S, is_running, service_name, wait
 from clients_events import BOOT_ORDERS, boot, processes, set_failover
 from clients_meter import say
-from differential_client import DORMANT, Client
-from differential_site import Site
+from differential_audit import Audit
+from differential_client import CLOSING_KINDS, DORMANT, KINDS, Client
+from differential_site import DMZ, Site
+from differential_switch import GOSSIP, filtered, late_messages
 from differential_verdict import Flow, Outcome
+from lab import kubelets
 from lab.objects import NAMESPACE
 
 EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
@@ -27,6 +31,10 @@ SETTLE_S = 2  # for the speakers and kube-proxy to react
 DEAD_S = 4  # the other nodes wait at least this long for a silent node
 PROTECTED_S = 3  # a younger connection can end with its entry node
 DEAF_S = 20  # long enough for the deaf node to consider all others dead
+CRASHED_S = 15  # long enough for the other nodes to give up on the speaker
+DISTURBED_S = 8  # before the next event begins
+DELETED_S = 5  # between the deletion of a Node and its power loss
+ROLES = ("spare", "edge", "inner")  # the first has no Pods, and the last has no DMZ link
 SO_TIMESTAMP = 29
 RENEWED = 5  # one in so many long connections is replaced after a round, so that new Pods and paths get some
 
@@ -36,22 +44,30 @@ class Events:
 
     # The weights of the events. A mild one ends neither a node nor a Pod, so it may begin before the cluster has recovered from another.
     MILD: typing.ClassVar = {"delete_speaker": 2, "kill_speaker": 2, "restart_speakers": 1, "stall_speaker": 2, "stall_node": 4,
-                             "withdraw_or_return": 5}
+                             "withdraw_or_return": 5, "force_delete_speaker": 1, "terminate_speaker": 1, "flap": 1}
     SEVERE: typing.ClassVar = {"scale": 2, "migrate": 1, "migrate_with_ip": 1, "vanish": 1, "terminate": 1, "pause_node": 4, "reboot": 1,
-                               "lose_power": 2, "drain_and_reboot": 1, "deafen": 1, "timestamps": 1}
-    WEIGHTS: typing.ClassVar = MILD | SEVERE
+                               "lose_power": 2, "drain_and_reboot": 1, "deafen": 1, "timestamps": 1, "crash_speaker": 2, "delete_node": 1,
+                               "toggle_dmz": 2, "audit": 2}
+    # These last until the end of the round's next event.
+    LINGERING: typing.ClassVar = {"fail_path_test": 1, "lose_messages": 1, "delay_messages": 1}
+    WEIGHTS: typing.ClassVar = MILD | SEVERE | LINGERING
 
-    def __init__(self, site: Site, client: Client, seed: int, forwards: bool):
+    def __init__(self, site: Site, client: Client, roles: list[str], seed: int, forwards: bool):
         self.site, self.client, self.forwards, self.outcome = site, client, forwards, Outcome("start")
         self.cluster, self.admin, self.random = site.cluster, site.cluster.admin, random.Random(seed)
-        self.spare, *self.serving = self.random.sample(self.cluster.nodes, len(self.cluster.nodes))
+        self.spare, *self.serving = roles
+        self.roles = dict(zip(ROLES, roles, strict=True))
+        self.lingering = contextlib.ExitStack()
+        self.disturbed_since = float("inf")  # no connection need become protected while messages or tests get lost
+        self.failing_tests: set[str] = set()  # nodes
+        self.has_dmz = False
         self.withdrawn: dict[str, str] = {}  # how, by node; this lasts during the events that follow
         self.is_scaled_up = False
         self.entry_nodes: dict[Flow, str] = {}  # an adoption does not change them, unless the node has really died
         self.handing_off: set[str] = set()  # drained nodes, and excluded ones whose speaker has been stopped
         self.ever_excused: set[Flow] = set()
         self._remove_pod("echo-" + self.spare)
-        time.sleep(2 * PROXY_S)
+        self.auditor = Audit(site, client, self.serving, forwards)
         self.vm = site.start_vm(self.serving[0])
         site.publish(self.vm)
         site.until_announced(self.vm)
@@ -59,16 +75,20 @@ class Events:
 
     def play(self, names: str) -> Outcome:
         """Plays one round, such as "stall_node+pause_node". No connection is replaced within it. Each later event takes another node
-        that has Pods, so it meets the connections that the previous one has disturbed."""
+        that has Pods, so it meets the connections that the previous one has disturbed. "stall_node@edge" names the node by its role."""
         self.outcome, node, previous = Outcome(names), "", ""
-        for name in names.split("+"):
+        for name, _, role in (event.partition("@") for event in names.split("+")):
             if previous in self.MILD and name in self.MILD:
                 time.sleep(self.random.uniform(0, GAP_S))
             elif previous:
                 self._settle()
             node = self.random.choice([other for other in (self.serving if previous else self.cluster.nodes) if other != node])
+            node = self.roles.get(role, node)
             self._note_entries()
             getattr(self, previous := name)(node)
+            if name not in self.LINGERING:
+                self._end_lingering()
+        self._end_lingering()
         self._settle()
         self.client.check()
         renewed = set(self.random.sample(self.client.slots, len(self.client.slots) // RENEWED))
@@ -78,11 +98,20 @@ class Events:
         self.outcome.failures, self.outcome.answers = self.client.take_results()
         return self.outcome
 
-    def finish(self) -> Outcome:
+    def finish(self, began: float) -> Outcome:
         """A dormant client notices only now what has happened to its connection."""
         self.client.check(wakes=True)
+        lasting = len(self.client.long_flows(opened_before=began))
+        self.client.close(lambda _: True)
+        breaches = self.auditor.closed_connections()
         failures, answers = self.client.take_results()
-        return Outcome("end", failures, answers, {f.flow for f in failures if f.kind == DORMANT} & self.ever_excused)
+        excused = {failure.flow for failure in failures if failure.kind == DORMANT} & self.ever_excused
+        return Outcome("end", failures, answers, excused, lasting=lasting, breaches=breaches)
+
+    def audit(self, _node: str) -> None:
+        self._end_lingering()
+        self._until_forwarding()
+        self.outcome.breaches += self.auditor.closed_connections()
 
     def _settle(self) -> None:
         for node in self.cluster.nodes:
@@ -93,7 +122,15 @@ class Events:
         """Returns the output, which ends with the exit status."""
         return self.cluster.lab.run("plane", "sh", "-c", 'kubectl steellb "$@"; echo "exit status $?"', "sh", *arguments).strip()
 
+    def _verified_peers(self, node: str) -> int:
+        return sum(peer["verified"] for link in self.site.state.forwarding(node).get("links", []) for peer in link["peers"]
+                   if link["interface"] != DMZ)
+
     def _until_forwarding(self) -> None:
+        if self.forwards and (self.has_dmz or self.disturbed_since < time.monotonic()):  # the status may then name an obstacle
+            nodes = self.cluster.nodes
+            wait(lambda: all(self._verified_peers(node) == len(nodes) - 1 for node in set(nodes) - self.failing_tests), "the tests pass")
+            return
         wait(lambda: ("connection forwarding: active" in self._steellb("status")) == self.forwards,
              f"connection forwarding is {'active' if self.forwards else 'off'}")
 
@@ -117,11 +154,70 @@ class Events:
         self._until_forwarding()
         time.sleep(PROTECTED_S + 1)
 
-    def _excuse_unprotected(self, node: str) -> None:
-        """No other node can adopt a connection that is young, or whose Pod is on its entry node."""
-        young = self.site.entering_through(node) - self.client.long_flows()
+    def _excuse_unprotected(self, node: str) -> set[Flow]:
+        """No other node can adopt a connection that is young, or whose Pod is on its entry node or lacks the clients' link."""
+        old = self.client.flows(answered_before=min(time.monotonic(), self.disturbed_since) - PROTECTED_S)
+        young = self.site.entering_through(node) - old
         local = {flow for flow in self.site.entering_through(node, only_to_own_pods=True) if self.entry_nodes.get(flow, node) == node}
-        self.outcome.through_dead_node |= young | local
+        unprotected = young | local | self.site.beyond_the_dmz(node)
+        self.outcome.through_dead_node |= unprotected
+        return unprotected
+
+    # --- the network ---
+
+    def _linger(self, fault: typing.ContextManager[None]) -> None:
+        self._until_protected()
+        self.disturbed_since = min(self.disturbed_since, time.monotonic())
+        self.lingering.enter_context(fault)
+        time.sleep(DISTURBED_S)
+
+    def _end_lingering(self) -> None:
+        if self.disturbed_since < time.monotonic():
+            self.lingering.close()
+            say("the switch works again")
+            self.disturbed_since, self.failing_tests = float("inf"), set()
+            self._until_protected()
+
+    def lose_messages(self, node: str) -> None:
+        say(f"a third of the gossip from and to {node} gets lost")
+        self._linger(filtered(self.site, [node], ["ingress", "egress"], f"{GOSSIP} numgen random mod 3 0 drop"))
+
+    def delay_messages(self, node: str) -> None:
+        say(f"half of the gossip from and to {node} is late")
+        self._linger(late_messages(self.site, node))
+
+    def fail_path_test(self, node: str) -> None:
+        """The node's test packets get lost until it gives up on its peers. Its peers' tests pass."""
+        say(f"the tests of {node} fail")
+        first_hop = "ip6 hoplimit 16" if self.site.network.is_ipv6 else "ip ttl 16"
+        self._linger(filtered(self.site, [node], ["ingress"], f"{first_hop} tcp dport 9 drop"))
+        self.failing_tests.add(node)
+        failures = len(self.client.failures)
+        wait(lambda: not self._verified_peers(node), f"{node} has noticed")
+        self.lingering.callback(self._excuse_forwarded, self.site.entering_through(node) & self.client.long_flows(), failures)
+
+    def _excuse_forwarded(self, own: set[Flow], earlier_failures: int) -> None:
+        """A node without peers resets the connections of other nodes, as in the control. Its own must go on."""
+        self._settle()
+        self.client.check()
+        self.outcome.through_dead_node |= {failure.flow for failure in self.client.failures[earlier_failures:]} - own
+
+    def toggle_dmz(self, _node: str) -> None:
+        """Adds or removes a Service on a link that one node with Pods lacks."""
+        ip = self.site.dmz_ip
+        say(f"{'remove' if self.has_dmz else 'add'} the Service in the DMZ of {' and '.join(self.site.edge)}")
+        if self.has_dmz:
+            self.client.check()
+            self.client.remove(lambda slot: slot.ip == ip)
+            time.sleep(SETTLE_S)
+            self.admin.delete("Service", service_name(ip), "default")
+        else:
+            self._return_others("")
+            self.site.add_service(ip, {"Cluster": "yes"})
+            time.sleep(PROXY_S + SETTLE_S)
+            self.client.add({ip: "DMZ"}, KINDS + CLOSING_KINDS, self.client.count)
+            self.client.check()
+        self.has_dmz = not self.has_dmz
 
     # --- speakers ---
 
@@ -142,13 +238,48 @@ class Events:
         self._note_stop([node])
         self.admin.delete("Pod", self.cluster.speaker(node)["metadata"]["name"], NAMESPACE)
 
-    def kill_speaker(self, node: str) -> None:
+    def force_delete_speaker(self, node: str) -> None:
+        """The speaker loses its token before SIGTERM, so the API server cannot tell it that its node stays up."""
+        self._until_protected()
+        [pid] = self._speaker_processes(node)
+        say(f"delete the speaker on {node} by force")
+        self._note_stop([node])
+        self.admin.delete("Pod", self.cluster.speaker(node)["metadata"]["name"], NAMESPACE, gracePeriodSeconds="0")
+        wait(lambda: not os.path.exists(f"/proc/{pid}"), "the speaker has ended")
+
+    def _restartable_speaker(self, node: str) -> int:
         if any(status["restartCount"] > 1 for status in self.cluster.speaker(node)["status"].get("containerStatuses", [])):
             self.delete_speaker(node)  # the kubelet's back-off would grow to minutes
         [pid] = self._speaker_processes(node)
-        say(f"kill the speaker on {node}")
-        os.kill(pid, signal.SIGKILL)
+        return pid
+
+    def _end_speaker(self, node: str, pid: int, number: signal.Signals) -> None:
+        say(f"send {number.name} to the speaker on {node}")
+        os.kill(pid, number)
         wait(lambda: not os.path.exists(f"/proc/{pid}"), "the speaker has ended")
+
+    def kill_speaker(self, node: str) -> None:
+        self._end_speaker(node, self._restartable_speaker(node), signal.SIGKILL)
+
+    def terminate_speaker(self, node: str) -> None:
+        """It looks like a shutdown, as after a failed liveness probe."""
+        pid = self._restartable_speaker(node)
+        self._until_protected()
+        self._note_stop([node])
+        self._end_speaker(node, pid, signal.SIGTERM)
+
+    def crash_speaker(self, node: str) -> None:
+        """The speaker stays away, because the kubelet is stopped. Nobody announces the Services of a VM on that node."""
+        self._return_others(node)
+        pid, first = self._restartable_speaker(node), kubelets.first_process(self.cluster.lab.nodes[node])
+        self._until_protected()
+        kubelet = int(subprocess.check_output(["pgrep", "--parent", str(first), "--full", "config=kubelet.json"]))
+        os.kill(kubelet, signal.SIGSTOP)
+        self._end_speaker(node, pid, signal.SIGKILL)
+        time.sleep(CRASHED_S)
+        self.client.check(only=lambda slot: slot.ip not in self.site.vm_ips)
+        os.kill(kubelet, signal.SIGCONT)
+        self._until_recovered()
 
     def restart_speakers(self, _node: str) -> None:
         say("rolling restart of the speakers")
@@ -243,13 +374,20 @@ class Events:
     # --- nodes ---
 
     def withdraw_or_return(self, node: str) -> None:
-        """One node with a Pod always stays in service."""
+        """One node with a Pod always stays in service, and so does one in the DMZ."""
         if set(self.serving) <= {node, *self.withdrawn}:
             node = next(other for other in self.serving if other in self.withdrawn)
+        elif self.has_dmz and set(self.site.edge) <= {node, *self.withdrawn}:
+            node = next(other for other in self.site.edge if other in self.withdrawn)
         returns = node in self.withdrawn
         if not returns:
             self.withdrawn[node] = self.random.choice([how for how in WITHDRAWALS if node != self.spare or how != "deselect"])
         self._set_withdrawn(node, self.withdrawn.pop(node) if returns else self.withdrawn[node], returns)
+
+    def _return_others(self, node: str) -> None:
+        for other in sorted(set(self.withdrawn) - {node}):
+            self._set_withdrawn(other, self.withdrawn.pop(other), returns=True)
+            time.sleep(PROXY_S + SETTLE_S)
 
     def _set_withdrawn(self, node: str, how: str, returns: bool) -> None:
         if not returns and how != "deselect" and node == self.vm.node:
@@ -269,8 +407,16 @@ class Events:
     @contextlib.contextmanager
     def _paused(self, node: str) -> typing.Iterator[None]:
         """As during a VM snapshot, neither the speaker nor the kernel answers."""
-        with self._stopped_speaker(node), self.cluster.network.silenced(node):
+        with self._stopped_speaker(node):
+            self.site.set_connected(node, False)
             yield
+            self.site.set_connected(node, True)
+
+    def flap(self, node: str) -> None:
+        """Each outage can meet the recovery from the previous one."""
+        for _ in range(3):
+            self.stall_node(node)
+            time.sleep(self.random.uniform(1.5, 4))
 
     def stall_node(self, node: str) -> None:
         """On an overloaded machine, the stall can last much longer than planned. That excuses no loss in a later event."""
@@ -298,12 +444,9 @@ class Events:
     def deafen(self, node: str) -> None:
         self._until_protected()
         say(f"{node} can send but not receive for {DEAF_S} s")
-        net = self.cluster.lab.net
-        net.run("lan", "nft", "-f", "-",
-                stdin=f'table netdev deaf {{ chain out {{ type filter hook egress device "{node}" priority 0; drop; }}; }}\n')
-        self._excuse_unprotected(node)
-        time.sleep(DEAF_S)
-        net.run("lan", "nft", "delete", "table", "netdev", "deaf")
+        with filtered(self.site, self.site.ports(node), ["egress"], "drop"):
+            self._excuse_unprotected(node)
+            time.sleep(DEAF_S)
         self._until_recovered()
 
     def _until_recovered(self) -> None:
@@ -311,12 +454,10 @@ class Events:
         self._until_forwarding()
 
     @contextlib.contextmanager
-    def _rebooting(self) -> typing.Iterator[str]:
+    def _rebooting(self, is_sudden: bool = False) -> typing.Iterator[str]:
         """Evicts the Pods of the spare node. The block prepares that node for the power-off."""
         lab, node = self.cluster.lab, self.spare
-        for other in sorted(set(self.withdrawn) - {node}):  # maintenance is for one node at a time
-            self._set_withdrawn(other, self.withdrawn.pop(other), returns=True)
-            time.sleep(PROXY_S + SETTLE_S)
+        self._return_others(node)  # maintenance is for one node at a time
         if self.is_scaled_up:
             self.scale(node)
         if self.vm.node == node:
@@ -324,26 +465,51 @@ class Events:
         count = sum(ip in self.site.titles for _, _, ip in self.site.entering_through(node))
         say(f"reboot {node}, through which {count} connections enter")
         yield node
-        lab.power_off(node)
-        self._forget_entries(node)
-        time.sleep(SETTLE_S)
-        self.client.check()
+        old = self.client.long_flows(opened_before=time.monotonic() - PROTECTED_S)
+        with self.auditor.death(node, old, self.outcome.breaches) if is_sudden else contextlib.nullcontext():
+            self.site.set_connected(node, False)
+            is_unprepared = is_sudden or self.disturbed_since < time.monotonic()
+            self.outcome.lost_with_node |= self._excuse_unprotected(node) if is_unprepared else self.site.beyond_the_dmz(node)
+            self.outcome.through_dead_node |= self.outcome.lost_with_node
+            self.site.network.ip("lan", f"link del {node}-{DMZ}")
+            lab.power_off(node)
+            self._forget_entries(node)
+            time.sleep(SETTLE_S)
+            self.client.check()
         lab.power_on(node)
         self.site.configure(node)
-        boot(self.cluster, node, self.random.choice(BOOT_ORDERS))
+        self._boot(node)
         self._until_recovered()
+
+    def _boot(self, node: str) -> None:
+        if self.admin.find("Node", node):
+            boot(self.cluster, node, self.random.choice(BOOT_ORDERS))
+            return
+        self.withdrawn.pop(node, None)  # the kubelet registers a new Node
+        self.handing_off.discard(node)
+        self.cluster.lab.nodes[node].start()
+        wait(lambda: (found := self.admin.find("Node", node)) and kubelets.is_ready(found), f"{node} is ready")
+        self.cluster.lab.plane.proxies[node].start()
+        self._speaker_processes(node)
 
     def reboot(self, _node: str) -> None:
         with self._rebooting() as node:
             self.cluster.lab.shut_down(node, by_kubelet=self.random.random() < 0.5)
 
-    def lose_power(self, _node: str) -> None:
+    def lose_power(self, _node: str, is_deleted: bool = False) -> None:
         """Without MED failover, the router would keep the node's routes for the hold time."""
         self.outcome.has_lost_power = True
         set_failover(self.cluster, "med")
-        with self._rebooting():
-            time.sleep(PROTECTED_S)
+        with self._rebooting(is_sudden=True) as node:
+            self._until_protected()
+            if is_deleted:
+                say(f"delete the Node {node}")
+                self.admin.delete("Node", node)
+                time.sleep(DELETED_S)
         set_failover(self.cluster, None)
+
+    def delete_node(self, node: str) -> None:
+        self.lose_power(node, is_deleted=True)
 
     def drain_and_reboot(self, _node: str) -> None:
         """The node loses its power without a shutdown."""
@@ -352,6 +518,9 @@ class Events:
             say(output)
             return output.endswith("exit status 0") or not self.forwards
 
+        self._end_lingering()  # a drain rightly waits for the connections that it cannot hand off
+        if self.has_dmz:
+            self.toggle_dmz(self.spare)
         with self._rebooting() as node:
             wait(is_drained, "the node can be switched off")
             wait(lambda: node not in self.site.next_hops(self.site.network.bgp[0]), "the router avoids the node")

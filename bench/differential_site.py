@@ -1,22 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What differential.py adds to the lab of clients.py: clients behind two gateways, more Services, and virtual machines."""
+"""What differential.py adds to the lab of clients.py: clients behind two gateways, more Services, a second link, and virtual machines."""
 import dataclasses
 import ipaddress
 import itertools
 import json
-import re
 import signal
 import subprocess
 
 from clients_cluster import Cluster, service_name, wait
 from clients_results import COLUMNS
 from clients_traffic import PORT
+from differential_state import State
 from differential_verdict import Flow
 from lab import lan, netns
 from lab.kubelets import PODS, PODS6
-from lab.objects import pool, service
+from lab.objects import l2_advertisement, pool, service
+from lab.speakers import natural_owner
 
 BALANCED = {"steellb.io/balance": "pods"}
+DMZ = "dmz"  # the name of a link, of its switch and of its pool
 
 
 @dataclasses.dataclass
@@ -30,7 +32,8 @@ class Vm:
 
 
 class Site:
-    def __init__(self, cluster: Cluster):
+    def __init__(self, cluster: Cluster, edge: list[str]):
+        """Only the nodes in `edge` have the DMZ link. The first one wins the election for its IP."""
         self.cluster, self.network, self.net = cluster, cluster.network, cluster.lab.net
         network, is_ipv6 = self.network, self.network.is_ipv6
         self.serial = itertools.count(1)
@@ -41,6 +44,10 @@ class Site:
         self.net.run("user", "sysctl", "-qw", "net.ipv4.conf.all.arp_announce=2")
         network.ip("user", *(f"addr add {ip} dev lo" for ip in remote),
                    *(f"addr add {ip}{network.length} dev eth0" for ip in (self.gateways[0], *local)))
+        self.state, self.edge, self.dmz_prefix = State(cluster), edge, "2001:db8:d::" if is_ipv6 else "198.18.100."
+        self.dmz_ip = next(ip for i in range(200, 255) if natural_owner(ip := f"{self.dmz_prefix}{i}", edge) == edge[0])
+        self.net.bridge("lan", DMZ)
+        self._join_dmz("user", 7)
         for node in cluster.nodes:
             self.configure(node)
         self.hops = {node: self.net.link_local(node, "eth0") for node in cluster.nodes} if is_ipv6 else network.node_ips
@@ -50,9 +57,30 @@ class Site:
         self.titles = {ip: f"{title}, of {node}" for node, pair in network.layer2.items() for ip, title in zip(pair, COLUMNS, strict=False)}
         self.titles |= zip([*network.bgp, self.balanced, *self.vm_ips],
                            [*COLUMNS[2:], "balanced", "VM, Layer 2", "VM, balanced", "VM, BGP"], strict=True)
+        self.visited = {ips[1]: f"replaced Pods, of {node}" for node, ips in network.spare.items()}
+        self.service_ips = {*self.titles, *self.visited, self.dmz_ip}
+
+    def _join_dmz(self, ns: str, number: int) -> None:
+        """Replies to the DMZ's clients take the default route."""
+        self.net.veth(ns, DMZ, "lan", f"{ns}-{DMZ}")
+        self.net.run(ns, "sysctl", "-qw", *(f"net.ipv4.conf.{link}.rp_filter=0" for link in ("all", "eth0", DMZ)))
+        self.network.ip("lan", f"link set {ns}-{DMZ} master {DMZ}")
+        lan.address(self.net, ns, DMZ, f"{self.dmz_prefix}{number}{self.network.length}")
+
+    def ports(self, node: str) -> dict[str, str]:
+        """The node's switch ports, each with its switch."""
+        return {node: self.network.switch} | ({f"{node}-{DMZ}": DMZ} if node in self.edge else {})
+
+    def set_connected(self, node: str, is_connected: bool) -> None:
+        """The carrier stays."""
+        self.network.ip("lan", *(f"link set {port} {'master ' + switch if is_connected else 'nomaster'}"
+                                 for port, switch in self.ports(node).items()))
 
     def configure(self, node: str) -> None:
         """Gives the node two gateways, and the fq qdisc if the kernel has it."""
+        if node in self.edge:
+            self._join_dmz(node, 11 + self.edge.index(node))
+        self.net.run(node, "sysctl", "-qw", "net.netfilter.nf_conntrack_tcp_timeout_close_wait=3600")  # the default of kube-proxy
         self.has_fq = not self.net.run(node, "tc", "qdisc", "replace", "dev", "eth0", "root", "fq", check=False)
         # Each machine draws a seed for its choice of a gateway, but namespaces share one. Linux 6.11 added the sysctl.
         self.net.run(node, "sysctl", "-qew", f"net.ipv4.fib_multipath_hash_seed={1 + self.cluster.nodes.index(node)}")
@@ -61,20 +89,34 @@ class Site:
 
     def add_services(self) -> None:
         network = self.network
-        self.cluster.apply(pool("spare", *(ip + network.host_length for ip in (self.balanced, *self.vm_ips[:2]))))
+        self.cluster.apply(pool("spare", *(ip + network.host_length for ip in (self.balanced, *self.vm_ips[:2], *self.visited))))
         self.cluster.apply(pool("bgp", *(ip + network.host_length for ip in (*network.bgp, self.vm_ips[2]))))
         for ip in self.balanced, *self.vm_ips:
             self.cluster.apply(service(service_name(ip), annotations=BALANCED if "balanced" in self.titles[ip] else {},
                                        selector={"Local": "yes"} if ip == self.balanced else {}, externalTrafficPolicy="Local",
                                        ports=[{"name": "tcp", "port": PORT}], ipFamilies=[network.family], loadBalancerIP=ip))
+        for ip in self.visited:
+            self.add_service(ip, {"app": "visited"})
+        self.cluster.apply(pool(DMZ, self.dmz_ip + network.host_length))
+        self.cluster.apply(l2_advertisement(DMZ, ipAddressPools=[DMZ], interfaces=[DMZ],
+                                            nodeSelectors=[{"matchLabels": {"kubernetes.io/hostname": node}} for node in self.edge]))
+
+    def add_service(self, ip: str, selector: dict[str, str]) -> None:
+        self.cluster.apply(service(service_name(ip), selector=selector, ports=[{"name": "tcp", "port": PORT}],
+                                   ipFamilies=[self.network.family], loadBalancerIP=ip))
 
     def entering_through(self, node: str, only_to_own_pods: bool = False) -> set[Flow]:
-        """The open connections whose NAT state is on this node. One that is not masqueraded always leads to a Pod of the node."""
-        table, own = self.net.run(node, "cat", "/proc/net/nf_conntrack"), self._pod_network(node)
-        entries = re.findall(r" (?:SYN_RECV|ESTABLISHED) src=(\S+) dst=(\S+) sport=(\d+) .*?src=(\S+) dst=(\S+) ", table)
-        return {(str(ipaddress.ip_address(source)), int(port), str(ipaddress.ip_address(ip)))
-                for source, ip, port, pod, new_source in entries
-                if not only_to_own_pods or new_source == source or ipaddress.ip_address(pod) in own}
+        """The connections whose NAT state is on this node. One that is not masqueraded always leads to a Pod of the node."""
+        return {entry.flow for entry in self.state.entries(node) if entry.state not in ("SYN_SENT", "TIME_WAIT", "CLOSE")
+                and (not only_to_own_pods or entry.translated[0] == entry.flow[0] or self._has_pod(node, entry.translated[2]))}
+
+    def beyond_the_dmz(self, node: str) -> set[Flow]:
+        """The node's DMZ connections whose Pod's node lacks that link."""
+        return {entry.flow for entry in self.state.entries(node)
+                if entry.flow[2] == self.dmz_ip and not any(self._has_pod(other, entry.translated[2]) for other in self.edge)}
+
+    def _has_pod(self, node: str, ip: str) -> bool:
+        return ipaddress.ip_address(ip) in self._pod_network(node)
 
     def next_hops(self, ip: str) -> set[str]:
         routes = json.loads(self.net.run("router", "ip", "-j", "-6" if self.network.is_ipv6 else "-4", "route", "show", ip))

@@ -5,7 +5,13 @@ import enum
 import typing
 
 Flow = tuple[str, int, str]  # the client's IP and port, and the Service's IP
-REUSING = "port-reusing"  # the only kind of client whose connections are short
+REUSING = "port-reusing"  # the only kind of client whose connections are too short to be protected
+CLOSING, CLOSED, RESETTING = "port-reusing, closing", "port-reusing, Pod-closed", "port-reusing, resetting"
+VISITING = "visiting"
+RECURRING = (REUSING, CLOSING, CLOSED, RESETTING, VISITING)  # they connect again and again, also during an outage
+DOWNLOADING = "half-closed receiving"
+LISTENERS = ("receiving", DOWNLOADING)  # they send nothing after their request
+OPEN = ("ESTABLISHED", "FIN_WAIT", "CLOSE_WAIT")  # conntrack has seen at most one FIN
 
 
 class Harm(enum.IntEnum):
@@ -23,6 +29,39 @@ class Failure:
     flow: Flow
     pod_has_ended: bool
     details: str
+    was_established: bool = True  # it has had an answer
+    entries: typing.Sequence["Entry"] = ()
+
+
+@dataclasses.dataclass(frozen=True)
+class Entry:
+    """A conntrack entry. On the Pod's node, `flow` can lead from the entry node to the Pod."""
+    node: str
+    state: str
+    flow: Flow
+    translated: Flow  # as the Pod sees it
+    text: str = ""
+    socket: str = ""  # the state of the Pod's socket, as `ss` prints it
+
+    def __str__(self) -> str:
+        return f"{self.node}: {self.text}; Pod: {self.socket or 'no socket'}"
+
+
+@dataclasses.dataclass(frozen=True)
+class Breach:
+    """A fault in the nodes' state or in the speakers' status. The control cannot excuse it."""
+    reason: str
+    details: str
+
+
+@dataclasses.dataclass(frozen=True)
+class Death:
+    """The counts around a power loss."""
+    node: str
+    unprotected: int  # in its last status
+    lost_old: int  # its connections that broke, although that status had to know them
+    adopted: int  # in the status of the other nodes
+    survivors: int  # at most
 
 
 @dataclasses.dataclass
@@ -32,8 +71,10 @@ class Outcome:
     failures: list[Failure] = dataclasses.field(default_factory=list)
     answers: int = 0
     through_dead_node: set[Flow] = dataclasses.field(default_factory=set)  # unprotected, and their entry node seemed dead for 4 s
+    lost_with_node: set[Flow] = dataclasses.field(default_factory=set)  # unprotected, and their entry node lost its state
     has_lost_power: bool = False
     lasting: int = 0  # connections that have been open since the start
+    breaches: list[Breach] = dataclasses.field(default_factory=list)
 
 
 def entry_node_died(failure: Failure, outcome: Outcome) -> bool:
@@ -42,8 +83,36 @@ def entry_node_died(failure: Failure, outcome: Outcome) -> bool:
     return failure.harm == Harm.BROKE and (is_young or failure.flow in outcome.through_dead_node)
 
 
-# Each allowance must be a case that docs/differences.md lists.
-ALLOWANCES: tuple[typing.Callable[[Failure, Outcome], bool], ...] = (entry_node_died,)
+def cannot_be_told(failure: Failure, outcome: Outcome) -> bool:
+    """Only the entry node knew the client of an unprotected connection, and a client that never sends provokes no reset."""
+    return failure.harm == Harm.HUNG and failure.kind in LISTENERS and failure.flow in outcome.lost_with_node
+
+
+def meets_time_wait(failure: Failure, outcome: Outcome) -> bool:
+    """An allowed reset becomes a hang if the packets reach an earlier connection's socket in TIME-WAIT, which answers with an ACK."""
+    return (failure.harm == Harm.HUNG and entry_node_died(dataclasses.replace(failure, harm=Harm.BROKE), outcome)
+            and any((entry.flow, entry.state, entry.socket) == (failure.flow, "ESTABLISHED", "TIME-WAIT") for entry in failure.entries))
+
+
+# Each allowance must be a case that docs/differences.md lists, or one that no load balancer can avoid.
+ALLOWANCES: tuple[typing.Callable[[Failure, Outcome], bool], ...] = (entry_node_died, cannot_be_told, meets_time_wait)
+
+
+def leftovers(entries: list[Entry], closed: set[Flow], in_pods: set[Flow]) -> list[Entry]:
+    """The open entries of connections that have ended on both sides. Nobody repeats a lost reset, so a Pod may still have its socket."""
+    return [entry for entry in entries if entry.state in OPEN and entry.flow in closed and entry.translated not in in_pods]
+
+
+def broken_promises(death: Death) -> list[Breach]:
+    """The status has only counts, so this cannot name the connections."""
+    found = []
+    if death.lost_old > death.unprotected:
+        found.append(Breach("connections that counted as protected were lost",
+                            f"{death.node} reported {death.unprotected} unprotected ones, but {death.lost_old} were lost"))
+    if death.adopted > death.survivors:
+        found.append(Breach("connections that count as kept were lost",
+                            f"{death.adopted} were adopted from {death.node}, but at most {death.survivors} have survived"))
+    return found
 
 
 def faults(defaults: Outcome, control: Outcome) -> list[tuple[str, Failure]]:
@@ -51,7 +120,7 @@ def faults(defaults: Outcome, control: Outcome) -> list[tuple[str, Failure]]:
 
     kube-proxy picks Pods at random, so single connections cannot be compared, and neither can counts. A failure is compared with the
     worst one of the same Service and kind of client. The control breaks connections whenever their traffic moves, which would hide a
-    failed hand-off. So a long connection must also survive as long as its Pod does."""
+    failed hand-off. So all but the shortest connections must also survive as long as their Pod does."""
     def group(failure: Failure) -> tuple[str, str, bool]:
         return failure.service, failure.kind, failure.pod_has_ended
 
@@ -63,6 +132,6 @@ def faults(defaults: Outcome, control: Outcome) -> list[tuple[str, Failure]]:
             continue
         if not any(group(other) == group(failure) and other.harm >= failure.harm for other in control.failures):
             found.append(("only with the defaults", failure))
-        elif not failure.pod_has_ended and failure.kind != REUSING:
+        elif not failure.pod_has_ended and failure.kind != REUSING and (failure.was_established or failure.kind not in RECURRING):
             found.append(("although its Pod lives", failure))
     return found

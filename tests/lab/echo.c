@@ -6,7 +6,8 @@
 //
 // "echo named" ignores SIGTERM, and takes lines that consist of a verb and a text. It answers with
 // the text and the host's name. After the verb "C" it closes the connection, and after "R" it
-// repeats the answer every second.
+// repeats the answer every second. "H" is like "R", but goes on after the client's FIN. After "S"
+// it closes only its own direction. The verb "Q" gets no answer.
 #include <arpa/inet.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -58,18 +59,28 @@ static ssize_t answer_tcp(int fd, char request)
 }
 
 /* Returns false if the connection is to be closed. A client sends one line at a time. */
-static bool answer_named(int fd, char repeated[LINE])
+static bool answer_named(int poll, int fd, char repeated[LINE])
 {
     char line[LINE / 2] = "", host[LINE / 4] = "", reply[LINE];
 
     if (read(fd, line, sizeof(line) - 1) <= 0)
         return false;
+    if (line[0] == 'Q')
+        return true;
     line[strcspn(line, "\n")] = '\0';
     gethostname(host, sizeof(host) - 1);
     snprintf(reply, sizeof(reply), "%s %s\n", line + 1, host);
-    if (line[0] == 'R')
+    if (line[0] == 'R' || line[0] == 'H')
         memcpy(repeated, reply, LINE);
-    return send(fd, reply, strlen(reply), MSG_NOSIGNAL) > 0 && line[0] != 'C';
+    if (line[0] == 'H') // epoll still reports a reset
+        epoll_ctl(poll, EPOLL_CTL_MOD, fd, &(struct epoll_event){.data.fd = fd});
+    if (send(fd, reply, strlen(reply), MSG_NOSIGNAL) <= 0)
+        return false;
+    if (line[0] == 'S') { // after the FIN, only a reset can tell the client of this process's end
+        setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){1, 0}, sizeof(struct linger));
+        shutdown(fd, SHUT_WR);
+    }
+    return line[0] != 'C';
 }
 
 static void serve_named(int poll, int tcp)
@@ -84,7 +95,7 @@ static void serve_named(int poll, int tcp)
         if (fd == tcp) {
             while ((fd = accept(tcp, NULL, NULL)) >= 0 && fd < SOCKETS)
                 watch(poll, fd);
-        } else if (fd >= 0 && !answer_named(fd, repeated[fd])) {
+        } else if (fd >= 0 && !answer_named(poll, fd, repeated[fd])) {
             repeated[fd][0] = '\0';
             close(fd);
         }

@@ -6,7 +6,8 @@ import sys
 from lab import images
 from lab.programs import ROOT
 
-EVENTS = ("stall_node+pause_node", "migrate", "terminate", "vanish", "migrate_with_ip", "delete_speaker", "reboot", "lose_power")
+EVENTS = ("stall_node+pause_node", "migrate", "terminate", "vanish", "migrate_with_ip", "delete_speaker", "reboot", "lose_power",
+          "force_delete_speaker@spare+pause_node@inner", "toggle_dmz+crash_speaker@spare", "delete_node")
 
 
 def test_the_defaults_harm_no_connection(tmp_path):

@@ -8,7 +8,7 @@ import pytest
 from lab.programs import ROOT
 
 sys.path.append(str(ROOT / "bench"))
-from differential_verdict import REUSING, Failure, Harm, Outcome, faults
+from differential_verdict import CLOSING, LISTENERS, REUSING, Death, Entry, Failure, Harm, Outcome, broken_promises, faults, leftovers
 
 RESET = Failure("BGP, Local", REUSING, Harm.BROKE, ("203.0.113.1", 20000, "198.51.100.2"), False, "")
 ONLY, LIVES = "only with the defaults", "although its Pod lives"
@@ -56,3 +56,46 @@ def test_a_dead_node_excuses_only_the_reset_of_its_own_connections():
     assert reasons([RESET], [], through_dead_node=dead) == []
     assert reasons([but(harm=Harm.HUNG)], [], through_dead_node=dead) == [ONLY]
     assert reasons([but(flow=("203.0.113.1", 20001, "198.51.100.2"))], [], through_dead_node=dead) == [ONLY]
+
+
+def test_a_connection_of_some_seconds_must_live_once_it_is_established():
+    assert reasons([but(kind=CLOSING)], [but(kind=CLOSING)], has_lost_power=True) == [LIVES]
+    attempt = but(kind=CLOSING, was_established=False)
+    assert reasons([attempt], [attempt]) == []
+    assert reasons([attempt], []) == [ONLY]
+
+
+@pytest.mark.parametrize("kind", LISTENERS)
+def test_a_hang_is_excused_only_if_no_node_can_know_the_client(kind):
+    hang, flows = but(kind=kind, harm=Harm.HUNG), {RESET.flow}
+    assert reasons([hang], [], lost_with_node=flows) == []
+    assert reasons([hang], [], through_dead_node=flows, has_lost_power=True) == [ONLY]
+    assert reasons([but(kind="busy", harm=Harm.HUNG)], [], lost_with_node=flows) == [ONLY]
+    assert reasons([but(kind=kind, harm=Harm.GOT_FOREIGN_DATA)], [], lost_with_node=flows) == [ONLY]
+
+
+@pytest.mark.parametrize(("state", "is_open"), [("ESTABLISHED", True), ("FIN_WAIT", True), ("CLOSE_WAIT", True), ("TIME_WAIT", False),
+                                                ("CLOSE", False)])
+def test_an_open_entry_is_left_over_once_both_ends_have_closed(state, is_open):
+    entry = Entry("oak", state, RESET.flow, ("192.0.2.11", 4000, "198.18.2.2"))
+    assert leftovers([entry], closed={entry.flow}, in_pods=set()) == [entry] * is_open
+    assert leftovers([entry], closed=set(), in_pods=set()) == []
+    assert leftovers([entry], closed={entry.flow}, in_pods={entry.translated}) == []
+
+
+def test_the_status_must_not_promise_more_than_survives():
+    true = Death("oak", unprotected=5, lost_old=5, adopted=20, survivors=20)
+    assert broken_promises(true) == []
+    [breach] = broken_promises(dataclasses.replace(true, unprotected=4))
+    assert "protected" in breach.reason
+    [breach] = broken_promises(dataclasses.replace(true, adopted=21))
+    assert "kept" in breach.reason
+
+
+def test_an_earlier_socket_can_turn_an_allowed_reset_into_a_hang():
+    def hang(state="ESTABLISHED", socket="TIME-WAIT"):
+        return but(harm=Harm.HUNG, entries=[Entry("oak", state, RESET.flow, RESET.flow, socket=socket)])
+
+    assert reasons([hang()], [], through_dead_node={RESET.flow}) == []
+    assert reasons([hang()], []) == [ONLY]
+    assert reasons([hang(socket="ESTAB"), hang(state="TIME_WAIT")], [], through_dead_node={RESET.flow}) == [ONLY] * 2
