@@ -217,7 +217,8 @@ class Client:
         entries = self.describe(slot.flow)
         lines = [details, socket_state(slot.stream) if slot.stream else "", slot.predecessor, *map(str, entries)]
         details = "\n        ".join(filter(None, lines))
-        self.failures.append(Failure(slot.service, slot.kind, harm, slot.flow, has_ended, details, bool(slot.pod), entries))
+        self.failures.append(Failure(slot.service, slot.kind, harm, slot.flow, has_ended, details, bool(slot.pod), entries,
+                                     sends_only_fin=slot.is_ending and slot.ending == CLOSING))
         self.unproven.pop(slot, None)
         if slot.kind in RECURRING:  # the nodes remember a broken connection, which would fail this port in later events, too
             slot.source = slot.source[0], next(self.ports)

@@ -31,6 +31,7 @@ class Failure:
     details: str
     was_established: bool = True  # it has had an answer
     entries: typing.Sequence["Entry"] = ()
+    sends_only_fin: bool = False
 
 
 @dataclasses.dataclass(frozen=True)
@@ -84,8 +85,9 @@ def entry_node_died(failure: Failure, outcome: Outcome) -> bool:
 
 
 def cannot_be_told(failure: Failure, outcome: Outcome) -> bool:
-    """Only the entry node knew the client of an unprotected connection, and a client that never sends provokes no reset."""
-    return failure.harm == Harm.HUNG and failure.kind in LISTENERS and failure.flow in outcome.lost_with_node
+    """Only the entry node knew the client of an unprotected connection, and a client that never sends provokes no reset. Neither does
+    a FIN, for which conntrack creates no entry."""
+    return failure.harm == Harm.HUNG and (failure.kind in LISTENERS or failure.sends_only_fin) and failure.flow in outcome.lost_with_node
 
 
 def meets_time_wait(failure: Failure, outcome: Outcome) -> bool:

@@ -65,9 +65,9 @@ def test_a_connection_of_some_seconds_must_live_once_it_is_established():
     assert reasons([attempt], []) == [ONLY]
 
 
-@pytest.mark.parametrize("kind", LISTENERS)
+@pytest.mark.parametrize("kind", [*LISTENERS, CLOSING])
 def test_a_hang_is_excused_only_if_no_node_can_know_the_client(kind):
-    hang, flows = but(kind=kind, harm=Harm.HUNG), {RESET.flow}
+    hang, flows = but(kind=kind, harm=Harm.HUNG, sends_only_fin=kind == CLOSING), {RESET.flow}
     assert reasons([hang], [], lost_with_node=flows) == []
     assert reasons([hang], [], through_dead_node=flows, has_lost_power=True) == [ONLY]
     assert reasons([but(kind="busy", harm=Harm.HUNG)], [], lost_with_node=flows) == [ONLY]
