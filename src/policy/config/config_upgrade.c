@@ -82,6 +82,11 @@ static struct object *copy_of(const struct object *o, struct arena *a)
     return copy;
 }
 
+static const char *gateway_of(const struct object *peer)
+{
+    return label_find(&peer->meta.annotations, ANNOTATION_PEER_FROM);
+}
+
 /* The notice hides passwords. Returns that of the same or the renamed peer, or NULL. */
 static const char *password_of(const struct object *entry, struct object_list peers)
 {
@@ -93,7 +98,8 @@ static const char *password_of(const struct object *entry, struct object_list pe
         const struct bgp_peer *p = &peers.items[i]->peer;
 
         if (!str_empty(p->password) && str_eq(p->address, entry->peer.address) &&
-            str_eq(p->interface, entry->peer.interface) && str_eq(p->vrf, entry->peer.vrf))
+            str_eq(p->interface, entry->peer.interface) && str_eq(p->vrf, entry->peer.vrf) &&
+            str_eq(gateway_of(peers.items[i]), gateway_of(entry)))
             return p->password;
     }
     return NULL;

@@ -220,8 +220,8 @@ static void tells_routers_with_the_same_address_apart(void **state)
          {UNNUMBERED("p", ",'interface':'eth1'" PASSWORD)}},
         {{PEER("o", "1", ",'vrf':'red'" OTHER_PASSWORD)},
          {PEER("p", "1", ",'vrf':'blue'" PASSWORD)}},
-        {{UNNUMBERED("o", ""), .peer_from = "gateway"},
-         {UNNUMBERED("p", ""), .peer_from = "gateway-ipv6"}},
+        {{UNNUMBERED("o", OTHER_PASSWORD), .peer_from = "gateway"},
+         {UNNUMBERED("p", PASSWORD), .peer_from = "gateway-ipv6"}},
     };
 
     (void)state;
