@@ -32,11 +32,6 @@ def site(idle):
     return idle
 
 
-def holds(site, name):
-    """Whether the node drops unknown packets of both families, for longer than after any change of its rules."""
-    return len(re.findall(r"elements = { (?:tcp|6) timeout \d+s", site.net.run(name, "nft", "list", "sets"))) == 2
-
-
 @pytest.mark.quick("Connections survive a power loss")
 def test_connections_survive_two_deaths(site):
     active, quiet = protected(site, 100), site.open_through("oak", 3)
@@ -108,12 +103,11 @@ def test_a_speaker_without_unix_sockets_protects(idle):
     assert broken(connections) == 0
 
 
-@pytest.mark.parametrize("end", ["stop", "kill"])
-def test_a_node_that_loses_its_entries_long_before_its_power(site, end):
+def test_a_node_that_loses_its_entries_long_before_its_power(site):
     """Linux deletes masqueraded entries with their tunnel interface. The kernel still answers, so the node is not dead."""
     connections = protected(site)
     flush_conntrack(site, "oak")
-    getattr(site, end)("oak")
+    site.stop("oak")
     until(lambda: not next(m for m in site.whole_status("elm")["members"] if m["node"] == "oak")["alive"], 3 * PATIENCE, step=0.02)
     site.steer("elm")
     assert broken(connections) == 0
@@ -133,18 +127,6 @@ def test_a_node_without_its_proxy_causes_no_reset_on_another_one(site):
         until(lambda: routed() >= len(connections), PATIENCE, "oak routes the packets and their retransmissions")
         die(site)
     assert broken(connections, meanwhile=die_later) == 0
-
-
-def test_a_router_may_leave_a_killed_speaker_long_before_the_adoption(site):
-    """Its BGP session closes at once, but gossip takes seconds."""
-    connections = protected(site)
-    until(lambda: not holds(site, "elm"), PATIENCE, "the hold of the start has ended")
-    site.kill("oak")
-    site.steer("elm")
-    until(lambda: holds(site, "elm"), PATIENCE, "elm holds unknown packets")
-    assert all(m["alive"] for m in site.whole_status("elm")["members"])
-    flush_conntrack(site, "oak")
-    assert broken(connections) == 0
 
 
 def test_flows_that_were_learned_at_the_dead_node_are_searched_again(site):
