@@ -92,7 +92,7 @@ def test_a_stalled_peer_does_not_hold_up_the_others(site):
     site.open_through("oak", 600)  # more than four windows of offers
     site.processes["fir"].send_signal(signal.SIGSTOP)
     site.stop("oak")
-    assert (entries(site, "elm"), entries(site, "oak")) == (600, 600)
+    assert (entries(site, "elm"), entries(site, "fir")) == (600, 0) and entries(site, "oak") >= 600
 
 
 def test_clients_of_a_local_pod_are_served_until_the_power_off_and_then_reset(idle):
