@@ -49,6 +49,14 @@ def test_a_shutdown_breaks_no_connection(site, case):
     assert broken(active + quiet) == 0
 
 
+def test_a_speaker_whose_pod_was_deleted_by_force_keeps_its_connections(site, monkeypatch):
+    """The token of a Pod ends with the Pod."""
+    connections = site.open_through("oak")
+    monkeypatch.setattr(site.api.RequestHandlerClass, "do_GET", lambda request: request.refuse(401, "Unauthorized"))
+    site.stop("oak")
+    assert [entries(site, name) for name in ("oak", "elm", "fir")] == [len(connections), 0, 0]
+
+
 def test_half_closed_connections_survive(site):
     connections = site.open_through("oak", 2)
     pairs = connections[::2] + [c[::-1] for c in connections[1::2]]

@@ -47,7 +47,7 @@ static bool is_deleted(const struct kube_reply *reply)
     CLEANUP(err_done) struct err err = {0};
 
     if (reply->code < 0 || reply->status != 200)
-        return reply->status == 404;
+        return reply->status == 404 || reply->status == 401; /* its token ends with the Pod */
     return kube_body_read(&pod, reply->bytes, reply->len, &err) == 0 &&
            json_is_string(
                json_object_get(json_object_get(pod.value, "metadata"), "deletionTimestamp"));
