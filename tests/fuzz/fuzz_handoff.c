@@ -18,6 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     if (tcp_entry_decode(&entry, rd_from(bytes, len))) {
         tcp_entry_write_create(&request, &entry);
         tcp_entry_write_tag(&request, &entry);
+        tcp_entry_write_state(&request, &entry);
         tcp_entry_write_bypass(&request, &entry);
     }
     if (handoff_note_read(&note, rd_from(bytes, len)) < 0)

@@ -68,17 +68,8 @@ def until_given_back(site, count):
     until_counts(site, protected=count, unprotected=0)
 
 
-def until_liberal(site, connections, idle, others):
-    """Waits for that many liberal entries beside those of the idle connections, which need traffic to learn their windows again. oak
-    keeps those windows, unless fir has adopted the connections twice: it then cannot tell whether oak has missed packets."""
-    def is_reached():
-        adopted_again = site.status("fir")["protection"]["adopted"] > len(connections)
-        return (liberal_entries(site, "oak"), liberal_entries(site, "fir")) == (others + len(idle) * adopted_again, others + len(idle))
-    until(is_reached, 90, "window checks", step=0.5)
-
-
 @pytest.mark.quick("A node that only seemed dead gets its connections back")
-def test_a_false_death_leaves_no_trace(site):
+def test_a_false_death_is_undone(site):
     """The Pod's node is then silent for longer than its peers wait, which resets the connections that it still has.
     Meanwhile, it may declare oak dead and adopt them again."""
     connections = protected(site, 6)
@@ -89,7 +80,7 @@ def test_a_false_death_leaves_no_trace(site):
         assert broken(once, 20000) == 0
         site.mend("oak")
         until_given_back(site, len(connections))
-        until_liberal(site, connections, idle, others=len(bulk + chatty + once))
+        assert liberal_entries(site, "oak") == len(bulk + chatty + once)
     site.cut("fir")
     for client, _ in once:
         client.sendall(b"?")
@@ -102,7 +93,7 @@ def test_a_false_death_leaves_no_trace(site):
     until_given_back(site, len(connections))
     site.steer("oak")
     with transfers(bulk), busy(chatty + once):
-        until_liberal(site, connections, idle, others=0)
+        until(lambda: "steellb_freeze" not in site.net.run("fir", "nft", "list", "tables"), PATIENCE, "the freeze ends", step=0.2)
         time.sleep(1)
     assert broken(idle, 200000) == 0
     assert "steellb_freeze" not in site.net.run("oak", "nft", "list", "tables") + site.net.run("fir", "nft", "list", "tables")
@@ -110,17 +101,17 @@ def test_a_false_death_leaves_no_trace(site):
     assert broken(connections) == 0
 
 
-@pytest.mark.parametrize("is_crash", [False, True])
-def test_forwarding_can_be_turned_off_afterwards(site, is_crash):
-    """A crashed node still answers searches. With its outdated entries, it would drop the packets."""
+@pytest.mark.parametrize("is_shutdown", [False, True])
+def test_forwarding_can_be_turned_off_afterwards(site, is_shutdown):
+    """A node that seems to shut down still answers searches. With its outdated entries, it would drop the packets."""
     connections = protected(site)
     site.steer("elm")
     with busy(connections[::2]):
-        (site.kill if is_crash else site.cut)("oak")
+        (site.stop if is_shutdown else site.cut)("oak")
         until_adopted(site, len(connections))
         for _ in range(3):
             assert broken(connections[1::2], 20000) == 0
-        (site.start if is_crash else site.mend)("oak")
+        (site.start if is_shutdown else site.mend)("oak")
         until_given_back(site, len(connections))
         site.steer("oak")
         site.kill()

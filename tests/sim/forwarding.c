@@ -195,6 +195,12 @@ bool relay_steers_on_all_links(const struct relay *r, struct ip ip, const struct
     return relay_steering_obstacle(r, &ip, 1, nodes) == NULL;
 }
 
+void relay_guess_shutdown(struct relay *r, bool may_shut_down)
+{
+    (void)r;
+    (void)may_shut_down;
+}
+
 void relay_set_draining(struct relay *r, bool is_draining)
 {
     (void)r;

@@ -241,9 +241,6 @@ static void on_kernel(void *arg, const char *node, bool is_listening)
         self_health_on_witness(&m->self);
     else if (peer_states_on_kernel(&m->states, mono_now(), node))
         settle(m);
-    if (!is_listening && m->options.outlives_speaker &&
-        peer_states_on_refusal(&m->states, mono_now(), node))
-        report(m);
     if (m->heartbeat != NULL && (is_listening || m->options.outlives_speaker))
         heartbeat_session_on_kernel(m->heartbeat, heartbeat_id(node));
 }

@@ -155,16 +155,6 @@ bool peer_states_on_kernel(struct peer_states *s, struct mono now, const char *n
     return p->health.state == PEER_DEAD;
 }
 
-bool peer_states_on_refusal(struct peer_states *s, struct mono now, const char *node)
-{
-    struct known_node *p = map_find_str(&s->peers, node);
-
-    if (p == NULL)
-        return false;
-    p->refused = now;
-    return p->is_watched && p->health.speaker < SPEAKER_STALLED;
-}
-
 bool peer_states_find(const struct peer_states *s, const char *node, enum peer_state *ret)
 {
     const struct known_node *p = map_find_str(&s->peers, node);

@@ -16,7 +16,6 @@ struct known_node {
     struct gossip_addr addr;
     struct mono left; /* unset: it has not left gracefully */
     struct mono lost; /* of a node that is no longer watched: when its speaker failed, if it did */
-    struct mono refused; /* when its kernel last said that no speaker listens */
     size_t mac_count;
     uint8_t macs[MEMBER_MACS_MAX][MAC_LEN];
     bool is_watched; /* its speaker was heard, and it is still part of the cluster */
@@ -41,8 +40,6 @@ void peer_states_done(struct peer_states *s);
 bool peer_states_update(struct peer_states *s, struct mono now, const struct self_health *self);
 /* Returns whether peer_states_update must follow. */
 bool peer_states_on_kernel(struct peer_states *s, struct mono now, const char *node);
-/* Returns whether its speaker still counts as heard. */
-bool peer_states_on_refusal(struct peer_states *s, struct mono now, const char *node);
 
 /* Returns false for an unknown node. */
 bool peer_states_find(const struct peer_states *s, const char *node, enum peer_state *ret);

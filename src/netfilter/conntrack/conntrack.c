@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "conntrack/conntrack.h"
 
+#include "conntrack/tcp_entry.h"
 #include "net/netlink_socket.h"
 #include "net/sysctl.h"
-#include "requests/tcp_entry_wire.h"
 
 #include <errno.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
@@ -121,7 +121,7 @@ struct closed_sweep {
     void *arg;
 };
 
-/* After a retransmitted FIN, conntrack takes a half-closed connection for a closed one. */
+/* Without labels, a half-closed connection can look closed (tcp_state_read). */
 static bool has_ended(void *arg, const struct nlmsghdr *entry)
 {
     const struct closed_sweep *s = arg;
@@ -163,24 +163,20 @@ static void expire(struct closed_sweep *s, const struct nlmsghdr *entry)
         (void)exchange(s->changer, IPCTNL_MSG_CT_NEW, entry, s->established_s, NULL, NULL);
 }
 
-/* A closed entry without window checks captures the packets of a newer connection on another node,
- * and each of them renews it. A short timeout would not remove it. A hand-off makes entries so. */
-static bool accepts_any_packet(const struct closed_sweep *s, const struct nlmsghdr *entry)
-{
-    struct tcp_entry e;
-
-    return s->is_liberal || (tcp_entry_decode(&e, netlink_payload(entry, 0)) && e.is_liberal);
-}
-
+/* A short timeout would not remove a liberal entry that a newer connection renews. */
 static void sweep_entry(void *arg, const struct nlmsghdr *entry)
 {
     struct closed_sweep *s = arg;
+    struct tcp_entry e = {0};
     struct flow f;
 
     if (!flow_decode(&f, netlink_payload(entry, 0)) ||
         bsearch(&f.path.ip, s->ips, s->count, sizeof(*s->ips), ip_cmp_ptr) == NULL)
         return;
-    if (has_ended(s, entry) && accepts_any_packet(s, entry))
+    if ((f.is_time_wait || f.is_reset) && tcp_entry_decode(&e, netlink_payload(entry, 0)) &&
+        e.fins != FINS_OF_BOTH && !has_ended(s, entry)) /* else its last FIN may be under way */
+        tcp_entry_disarm(s->changer, &e);
+    if (has_ended(s, entry) && (s->is_liberal || e.is_liberal))
         (void)conntrack_delete_if(s->changer, entry, has_ended, s);
     else if (has_ended(s, entry))
         expire(s, entry);
@@ -195,7 +191,7 @@ int conntrack_delete_closed(struct ip *ips, size_t count, netlink_fn other, void
 
     if (nl == NULL)
         return -errno;
-    s.time_wait_s = conntrack_time_wait_s();
+    s.time_wait_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_time_wait", 120);
     s.close_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_close", 10);
     s.syn_sent_s = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_syn_sent", 120);
     s.established_s = conntrack_established_s();
@@ -207,11 +203,6 @@ int conntrack_delete_closed(struct ip *ips, size_t count, netlink_fn other, void
 bool conntrack_adopts_connections(void)
 {
     return !sysctl_is_off(CONNTRACK_SYSCTL "tcp_loose");
-}
-
-uint32_t conntrack_time_wait_s(void)
-{
-    return sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_time_wait", 120);
 }
 
 uint32_t conntrack_established_s(void)

@@ -27,4 +27,3 @@ int conntrack_delete_closed(struct ip *ips, size_t count, netlink_fn other, void
 /* Whether conntrack treats an ACK of an unknown TCP connection as new, rather than as invalid. */
 bool conntrack_adopts_connections(void);
 uint32_t conntrack_established_s(void); /* the timeout of an idle connection */
-uint32_t conntrack_time_wait_s(void);   /* that of a closed one */

@@ -2,81 +2,97 @@
 #include "conntrack/give_back.h"
 
 #include "base/mem.h"
-#include "net/netlink_socket.h"
+#include "conntrack/conntrack.h"
 #include "returns/return_marks.h"
+#include "tables/freeze_table.h"
 
 #include <linux/netfilter/nf_conntrack_tcp.h>
 
-/* A SYN from the entry node replaces the bypass, and a hand-off deletes it. So the bypass proves
- * that the entry node has neither given the ports to another client, nor given the connection up.
- */
-static bool find(struct mnl_socket *nl, const struct handoff_flow *f, struct tcp_entry *ret_taken,
-                 struct tcp_entry *ret_bypass)
+#define TABLE_OWNER "%s/windows" /* the table of a hand-off must outlast ours */
+
+enum handoff_result adoption_inspect(struct mnl_socket *nl, struct handoff_flow *f,
+                                     struct adoption *ret)
 {
-    return f->result == HANDOFF_KNOWN && tcp_entry_find_bypass(nl, f, ret_bypass) &&
-           ret_bypass->state != TCP_CONNTRACK_CLOSE && tcp_entry_find_taken(nl, f, ret_taken) &&
-           !ret_taken->is_offloaded;
+    struct tcp_entry *taken = &ret->taken, *bypass = &ret->bypass;
+    const bool has_any = tcp_entry_find(nl, f->source, f->pod, bypass) == 0;
+    const bool has_bypass = has_any && tcp_entry_leads(bypass, f->source, f->client);
+
+    /* The client's next connection has another source port, or its SYN has made the entry strict.
+     */
+    if (tcp_entry_find(nl, f->client, f->service, taken) < 0 || !tcp_entry_was_taken(taken, f) ||
+        (has_bypass && !flow_end_eq(taken->new_from, bypass->new_from)) ||
+        !(taken->is_liberal || taken->is_closed || taken->is_offloaded))
+        return has_bypass ? HANDOFF_CLOSED : HANDOFF_UNTRACKED;
+    tcp_entry_delete_silent(nl, taken);
+    /* The client has sent a reset. Or the Pod has closed, and the source port is in use again. */
+    if ((has_bypass ? bypass->state == TCP_CONNTRACK_CLOSE
+                    : has_any && (taken->fins & FIN_OF_POD) != 0) &&
+        tcp_entry_change(nl, tcp_entry_write_delete, taken) == 0)
+        return has_bypass ? HANDOFF_CLOSED : HANDOFF_UNTRACKED;
+    if (!has_bypass || taken->is_offloaded)
+        return HANDOFF_NO_BYPASS;
+    tcp_entry_add_fins(nl, taken, f->fins | (bypass->has_original_fin ? FIN_OF_CLIENT : 0));
+    f->is_unused = !taken->has_original_ack && !taken->has_reply_ack && !bypass->has_original_ack;
+    f->fins = taken->fins | (taken->state == TCP_CONNTRACK_LAST_ACK ? FIN_OF_POD : 0);
+    return taken->is_open ? HANDOFF_KNOWN : HANDOFF_CLOSED;
 }
 
-static struct tcp_entry own_entry(struct tcp_entry taken, const struct handoff_flow *f,
-                                  const struct handoff_request *q)
-{
-    taken.from = f->source;
-    taken.to = f->pod;
-    taken.tag = q->tag;
-    taken.mark = return_marks_remove(q->returns, f, taken.mark);
-    return taken;
-}
-
-/* The new entry is liberal even if no packet has passed. One side may be waiting to retransmit, and
- * the other would then acknowledge more than the entry has seen. */
-static enum handoff_result give_back(const struct tcp_windows *w, const struct handoff_flow *f,
-                                     const struct handoff_request *q)
+/* The bypass proves that the entry node has neither given the ports to another client, nor given
+ * the connection up. The freeze can take seconds, so the entries are read again. */
+static enum handoff_result give_back(struct mnl_socket *nl, struct handoff_flow *f,
+                                     const struct handoff_request *q, uint32_t established_s)
 {
     CLEANUP(netlink_writer_done) struct netlink_writer changes = {0};
-    struct tcp_entry taken, bypass, own, found;
+    const bool is_strict = f->is_unused; /* on the entry node */
+    struct adoption a;
+    const enum handoff_result found = adoption_inspect(nl, f, &a);
+    struct tcp_entry own = a.taken;
 
-    if (!find(w->nl, f, &taken, &bypass))
-        return f->result;
-    own = own_entry(taken, f, q);
-    tcp_windows_begin(w, &own);
-    tcp_entry_write_delete(&changes, &taken);
-    tcp_entry_write_delete_bypass(&changes, &bypass);
+    if (found != HANDOFF_KNOWN || (is_strict && !f->is_unused))
+        return found;
+    own.from = f->source;
+    own.to = f->pod;
+    own.tag = q->tag;
+    own.mark = return_marks_remove(q->returns, f, own.mark);
+    if (own.state == TCP_CONNTRACK_ESTABLISHED)
+        own.expires_s = established_s;
+    tcp_entry_write_delete(&changes, &a.taken);
+    tcp_entry_write_delete_bypass(&changes, &a.bypass);
     tcp_entry_write_create(&changes, &own);
-    if (netlink_exchange(w->nl, &changes, NULL, NULL) < 0 &&
-        !tcp_entry_find_own(w->nl, f, &found)) {
-        /* Nothing else can be tried if these fail. */
-        (void)tcp_entry_change(w->nl, tcp_entry_write_create, &taken);
-        (void)tcp_entry_change(w->nl, tcp_entry_write_bypass, &bypass);
-        return HANDOFF_KERNEL;
-    }
-    return taken.has_original_ack || taken.has_reply_ack || taken.stage != TCP_SETTLED
-               ? HANDOFF_RETURNED
-               : HANDOFF_RETURNED_IDLE;
+    if (netlink_exchange(nl, &changes, NULL, NULL) == 0 || tcp_entry_find_own(nl, f, &own))
+        return HANDOFF_RETURNED;
+    /* Nothing else can be tried if these fail. */
+    (void)tcp_entry_change(nl, tcp_entry_write_create, &a.taken);
+    (void)tcp_entry_change(nl, tcp_entry_write_bypass, &a.bypass);
+    return HANDOFF_KERNEL;
 }
 
-void give_back_all(struct tcp_windows *w, const struct handoff_request *q)
+int adoption_freeze(struct mnl_socket *nl, const char *owner, const struct handoff_request *q)
 {
     CLEANUP(xfreep) struct tcp_entry *entries = xcalloc(q->count + 1, sizeof(*entries));
-    CLEANUP(xfreep) size_t *flows = xcalloc(q->count + 1, sizeof(*flows));
-    size_t count = 0;
-    bool is_frozen;
+    CLEANUP(xfreep) char *table_owner = xasprintf(TABLE_OWNER, owner);
 
     for (size_t i = 0; i < q->count; i++) {
-        struct tcp_entry taken, bypass;
-
-        if (!find(w->nl, &q->flows[i], &taken, &bypass))
-            continue;
-        entries[count] = own_entry(taken, &q->flows[i], q);
-        flows[count++] = i;
+        q->flows[i].result = HANDOFF_OK;
+        if (tcp_entry_find(nl, q->flows[i].source, q->flows[i].pod, &entries[i]) < 0)
+            entries[i].new_from = q->flows[i].source;
     }
-    if (count == 0)
-        return;
-    is_frozen = tcp_windows_freeze(w, entries, count) == 0;
-    for (size_t i = 0; i < count; i++) {
-        struct handoff_flow *f = &q->flows[flows[i]];
+    return handoff_freeze(nl, table_owner, q, entries);
+}
 
-        f->result = is_frozen ? give_back(w, f, q) : HANDOFF_KERNEL;
-    }
-    handoff_forget_served(w->nl, w->owner, q, handoff_is_returned);
+void give_back_all(struct mnl_socket *nl, const char *owner, const struct handoff_request *q)
+{
+    const uint32_t established_s = conntrack_established_s();
+    const bool is_frozen = adoption_freeze(nl, owner, q) == 0;
+
+    for (struct handoff_flow *f = q->flows; f < q->flows + q->count; f++)
+        f->result = is_frozen ? give_back(nl, f, q, established_s) : HANDOFF_KERNEL;
+    handoff_forget_served(nl, owner, q, HANDOFF_RETURNED);
+}
+
+void adoption_thaw(struct mnl_socket *nl, const char *owner)
+{
+    CLEANUP(xfreep) char *table_owner = xasprintf(TABLE_OWNER, owner);
+
+    freeze_table_delete(nl, table_owner, true);
 }

@@ -1,10 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Undoes adoptions (relay/shadows.h) on the Pod's node. The rules process runs this. */
+/* Ends or undoes adoptions (relay/shadows.h) on the Pod's node. The rules process runs this. */
 #pragma once
 
 #include "conntrack/handoff_kernel.h"
-#include "conntrack/tcp_windows.h"
+#include "conntrack/tcp_entry.h"
 
-/* Handles the flows whose result is HANDOFF_KNOWN. Their result becomes HANDOFF_RETURNED,
- * HANDOFF_RETURNED_IDLE or HANDOFF_KERNEL. It stays if a flow is closed, or has no bypass. */
-void give_back_all(struct tcp_windows *w, const struct handoff_request *q);
+struct adoption {
+    struct tcp_entry taken, bypass;
+};
+
+/*
+ * Reads both entries, exchanges the FINs with the flow, and removes what is over.
+ *
+ *   HANDOFF_KNOWN      The connection is open, and has its bypass.
+ *   HANDOFF_CLOSED     It has closed. The bypass stays, as the proof for its entry node.
+ *   HANDOFF_NO_BYPASS  The bypass is gone, as after a hand-off, or the entry is in a flowtable.
+ *   HANDOFF_UNTRACKED  Neither entry exists.
+ */
+enum handoff_result adoption_inspect(struct mnl_socket *nl, struct handoff_flow *f,
+                                     struct adoption *ret);
+
+/* The results become HANDOFF_RETURNED, HANDOFF_KERNEL, or one of the above. */
+void give_back_all(struct mnl_socket *nl, const char *owner, const struct handoff_request *q);
+
+/* Freezes single flows, which give_back_all also does. Returns 0 or -errno. The thaw must follow.
+ */
+int adoption_freeze(struct mnl_socket *nl, const char *owner, const struct handoff_request *q);
+void adoption_thaw(struct mnl_socket *nl, const char *owner);

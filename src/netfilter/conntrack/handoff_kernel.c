@@ -15,14 +15,16 @@ static const enum ip_family families[] = {IP_V4, IP_V6};
 
 /* --- the freeze --- */
 
-/* `entries`: those of the Pod's node, one for each flow. */
-static int freeze(struct mnl_socket *nl, const char *owner, const struct handoff_request *q,
-                  const struct tcp_entry *entries)
+int handoff_freeze(struct mnl_socket *nl, const char *owner, const struct handoff_request *q,
+                   const struct tcp_entry *entries)
 {
     int r = 0;
 
     for (size_t f = 0; f < ARRAY_SIZE(families) && r == 0; f++) {
-        struct flow_keys k = {.family = families[f], .has_ports = true, .bytes = wr_growing()};
+        struct flow_keys k = {.family = families[f],
+                              .has_ports = true,
+                              .bytes = wr_growing(),
+                              .includes_syns = q->step >= SHADOW_HOLD};
 
         for (size_t i = 0; i < q->count; i++) {
             if (q->flows[i].result > HANDOFF_KNOWN)
@@ -82,7 +84,7 @@ static void take(struct mnl_socket *nl, const char *owner, const struct handoff_
 
     for (size_t i = 0; i < q->count; i++)
         q->flows[i].result = find_own(nl, &q->flows[i], &entries[i]);
-    is_frozen = freeze(nl, owner, q, entries) == 0;
+    is_frozen = handoff_freeze(nl, owner, q, entries) == 0;
     for (size_t i = 0; i < q->count; i++) {
         struct handoff_flow *f = &q->flows[i];
 
@@ -105,7 +107,7 @@ static void undo(struct mnl_socket *nl, const char *owner, const struct handoff_
     for (size_t i = 0; i < q->count; i++)
         q->flows[i].result =
             tcp_entry_find_taken(nl, &q->flows[i], &entries[i]) ? HANDOFF_OK : HANDOFF_UNTRACKED;
-    (void)freeze(nl, owner, q, entries); /* the first freeze probably still holds */
+    (void)handoff_freeze(nl, owner, q, entries); /* the first freeze probably still holds */
     for (size_t i = 0; i < q->count; i++) {
         struct handoff_flow *f = &q->flows[i];
 
@@ -126,11 +128,21 @@ static bool has_pod(struct mnl_socket *nl, const struct handoff_flow *f)
 
 /* --- the entry node --- */
 
+struct handoff_flow handoff_describe(const struct tcp_entry *e, const struct return_wish *returns)
+{
+    struct handoff_flow f = {e->from, e->to, e->new_to, e->new_from, .via = e->from.ip};
+
+    if (ip_eq(e->from.ip, e->new_from.ip))
+        f.result = HANDOFF_LOCAL_POD;
+    else if (!return_marks_describe(returns, e, &f.via) || e->has_zone || e->is_offloaded)
+        f.result = HANDOFF_MARKED;
+    return f;
+}
+
 struct listing {
     const struct handoff_request *request;
-    struct mnl_socket *nl;
     struct wr *reply;
-    size_t counts[2]; /* by whether they can be offered */
+    size_t left[2]; /* by whether they can be offered */
 };
 
 static void list_entry(void *arg, const struct nlmsghdr *message)
@@ -142,27 +154,31 @@ static void list_entry(void *arg, const struct nlmsghdr *message)
     if (!tcp_entry_decode(&e, netlink_payload(message, 0)) || !e.is_open ||
         !ip_list_has(&l->request->ips, e.to.ip))
         return;
-    f = (struct handoff_flow){e.from, e.to, e.new_to, e.new_from, .via = e.from.ip};
-    if (ip_eq(e.from.ip, e.new_from.ip))
-        f.result = HANDOFF_LOCAL_POD;
-    else if (!return_marks_describe(l->request->returns, &e, &f.via) || e.has_zone ||
-             e.is_offloaded)
-        f.result = HANDOFF_MARKED;
-    else if ((!e.is_liberal || e.stage != TCP_SETTLED) &&
-             tcp_entry_change(l->nl, tcp_entry_write_liberal, &e) < 0)
-        f.result = HANDOFF_KERNEL;
-    if (l->counts[f.result == HANDOFF_OK]++ < HANDOFF_LIST_MAX)
-        handoff_flow_write(l->reply, &f);
+    f = handoff_describe(&e, l->request->returns);
+    if (l->left[f.result == HANDOFF_OK] == 0)
+        return;
+    l->left[f.result == HANDOFF_OK]--;
+    handoff_flow_write(l->reply, &f);
+}
+
+static void loosen(struct mnl_socket *nl, const struct handoff_request *q)
+{
+    struct tcp_entry e;
+
+    for (const struct handoff_flow *f = q->flows; f < q->flows + q->count; f++) {
+        if (tcp_entry_find_taken(nl, f, &e) && !e.is_liberal)
+            (void)tcp_entry_loosen(nl, e, e.expires_s); /* it matters only after an undo */
+    }
 }
 
 void handoff_forget_served(struct mnl_socket *nl, const char *owner,
-                           const struct handoff_request *q, bool (*test)(enum handoff_result r))
+                           const struct handoff_request *q, enum handoff_result with)
 {
     for (size_t f = 0; f < ARRAY_SIZE(families); f++) {
-        struct flow_keys k = {families[f], true, wr_growing(), RELAY_SERVED_SET, 0};
+        struct flow_keys k = {families[f], true, wr_growing(), .set = RELAY_SERVED_SET};
 
         for (size_t i = 0; i < q->count; i++) {
-            if (test(q->flows[i].result))
+            if (q->flows[i].result == with)
                 flow_keys_add(&k, q->flows[i].client, q->flows[i].service);
         }
         for (size_t i = 0; i < q->link_count && k.bytes.len > 0;
@@ -175,32 +191,31 @@ void handoff_forget_served(struct mnl_socket *nl, const char *owner,
 
 /* If the client has reused its port, the entry is that of another connection. It counts as kept, so
  * the Pod's node gives up its claim to these ports. */
-static bool release_one(struct mnl_socket *nl, const struct handoff_flow *f, bool deletes)
+static bool release_one(struct mnl_socket *nl, const struct handoff_flow *f, bool deletes,
+                        uint8_t tag)
 {
     struct tcp_entry e;
     int r = tcp_entry_find(nl, f->client, f->service, &e);
 
     if (r < 0)
         return r == -ENOENT;
-    if (!deletes || !tcp_entry_leads(&e, f->client, f->pod) || !flow_end_eq(e.new_from, f->source))
+    if (!deletes || !tcp_entry_leads(&e, f->client, f->pod) ||
+        !flow_end_eq(e.new_from, f->source) || (tag != 0 && e.tag != tag))
         return false;
     r = tcp_entry_change(nl, tcp_entry_write_delete, &e);
     return r == 0 || r == -ENOENT;
 }
 
-static bool is_released(enum handoff_result r)
-{
-    return r == HANDOFF_OK;
-}
-
 static void release(struct mnl_socket *nl, const char *owner, const struct handoff_request *q)
 {
     for (struct handoff_flow *f = q->flows; f < q->flows + q->count; f++) {
-        const bool deletes = q->step == HANDOFF_RELEASE && mono_before(mono_now(), q->deadline);
+        const bool deletes = q->step != HANDOFF_CHECK && mono_before(mono_now(), q->deadline);
 
-        f->result = release_one(nl, f, deletes) ? HANDOFF_OK : HANDOFF_NO_ANSWER;
+        f->result = release_one(nl, f, deletes, q->step == SHADOW_RELEASE ? q->tag : 0)
+                        ? HANDOFF_OK
+                        : HANDOFF_NO_ANSWER;
     }
-    handoff_forget_served(nl, owner, q, is_released);
+    handoff_forget_served(nl, owner, q, HANDOFF_OK);
 }
 
 static void nudge(const struct handoff_request *q, enum ip_family family)
@@ -224,7 +239,13 @@ int handoff_kernel_do(struct mnl_socket *nl, const char *owner, const struct han
     switch (q->step) {
     case HANDOFF_LIST:
         return conntrack_each(list_entry,
-                              &(struct listing){.request = q, .nl = nl, .reply = reply});
+                              &(struct listing){q, reply, {HANDOFF_LIST_MAX, HANDOFF_LIST_MAX}});
+    case SHADOW_LIST: /* it lists more than a speaker can keep, so that the rest is counted */
+        return conntrack_each(list_entry,
+                              &(struct listing){q, reply, {2UL * SHADOWS_MAX, 2UL * SHADOWS_MAX}});
+    case HANDOFF_LOOSEN:
+        loosen(nl, q);
+        break;
     case HANDOFF_TAKE:
         take(nl, owner, q);
         break;
@@ -244,11 +265,15 @@ int handoff_kernel_do(struct mnl_socket *nl, const char *owner, const struct han
         break;
     case HANDOFF_RELEASE:
     case HANDOFF_CHECK:
+    case SHADOW_RELEASE:
         release(nl, owner, q);
         break;
     case SHADOW_HOLD:
-    case SHADOW_LIST:
     case SHADOW_LOOK_UP:
+    case SHADOW_LOOSEN:
+    case SHADOW_REFRESH:
+    case SHADOW_GIVE_BACK:
+    case SHADOW_RETIRE:
     case SHADOW_TAG:
     case SHADOW_VERIFY:
     case SHADOW_ADOPT:

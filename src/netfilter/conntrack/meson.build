@@ -8,7 +8,6 @@ lib_conntrack = static_library('conntrack',
     'held_sweep.c',
     'shadow_kernel.c',
     'tcp_entry.c',
-    'tcp_windows.c',
   ),
   dependencies: [returns],
   include_directories: src_inc)

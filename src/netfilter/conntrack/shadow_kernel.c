@@ -12,105 +12,90 @@
 #include <errno.h>
 #include <linux/netfilter/nf_conntrack_tcp.h>
 
-enum { RESET_S = 10 }; /* conntrack's timeout after a reset */
+enum {
+    FEW_FLOWS = 512,
+    /* Conntrack allows 300 s while it misses an ACK, and after a reset that it doubts. In the first
+     * 20 s, the Pod's node can still say that the connection has ended. */
+    SHORT_S = 280,
+    RETIRED_S = 240, /* of a bypass; a late claim still finds it */
+};
 
 static const enum ip_family families[] = {IP_V4, IP_V6};
 
-/* --- the entry node --- */
-
-struct listing {
-    const struct ip_list *ips;
-    struct wr *reply;
-    size_t count;
+struct job {
+    struct mnl_socket *nl;
+    const struct handoff_request *request;
+    uint32_t established_s;
+    int error; /* of the last adoption that has failed */
 };
 
-/* It lists more than a speaker can keep, so that the rest is counted. */
-static void list_entry(void *arg, const struct nlmsghdr *message)
+static enum handoff_result put_tag(const struct job *j, struct tcp_entry e)
 {
-    struct listing *l = arg;
-    struct handoff_flow f;
-    struct tcp_entry e;
-
-    if (!tcp_entry_decode(&e, netlink_payload(message, 0)) || !e.is_open ||
-        !ip_list_has(l->ips, e.to.ip) || l->count++ >= 4 * (size_t)SHADOWS_MAX)
-        return;
-    f = handoff_flow_of(e.from, e.to);
-    handoff_flow_write(l->reply, &f);
+    e.tag = j->request->tag;
+    return tcp_entry_change(j->nl, tcp_entry_write_tag, &e) == 0 ? HANDOFF_UNCONFIRMED
+                                                                 : HANDOFF_KERNEL;
 }
 
-/* Returns 0 or -errno. */
-static int adjust_windows(struct tcp_windows *w, const struct handoff_flow *f,
-                          const struct tcp_entry *e)
+/* --- the entry node --- */
+
+/* A liberal entry may never catch up with the windows, and then keeps missing the ACKs. */
+static bool needs_loosening(const struct job *j, const struct tcp_entry *e, bool is_unused)
 {
-    if (!flow_end_eq(f->pod, e->new_to) || !flow_end_eq(f->source, e->new_from))
-        return 0; /* the client has reused its port */
-    if (f->result == HANDOFF_KNOWN)
-        return tcp_windows_loosen(w, *e);
-    if (handoff_is_returned(f->result))
-        tcp_windows_resume(w, *e, f->result == HANDOFF_RETURNED);
-    if (f->result == HANDOFF_OK)
-        tcp_windows_advance(w, *e);
-    return 0;
+    return (j->request->step == SHADOW_LOOSEN && !is_unused) ||
+           (j->request->step == SHADOW_REFRESH && e->is_liberal && e->expires_s <= SHORT_S);
 }
 
-static enum handoff_result look_up(struct tcp_windows *w, struct handoff_flow *f,
-                                   const struct return_wish *returns)
+static enum handoff_result look_up(const struct job *j, struct handoff_flow *f)
 {
+    const struct handoff_flow told = *f;
     struct tcp_entry e;
-    const int r = tcp_entry_find(w->nl, f->client, f->service, &e);
+    const int r = tcp_entry_find(j->nl, f->client, f->service, &e);
 
-    if (r < 0 && r != -ENOENT)
-        return HANDOFF_KERNEL;
-    if (r < 0 || !e.is_open || !flow_end_eq(e.from, f->client))
+    if (r < 0 || !flow_end_eq(e.from, f->client))
+        return r < 0 && r != -ENOENT ? HANDOFF_KERNEL : HANDOFF_UNTRACKED;
+    if (e.is_liberal)
+        tcp_entry_delete_silent(j->nl, &e);
+    if (!e.is_open)
         return HANDOFF_UNTRACKED;
-    if (adjust_windows(w, f, &e) < 0)
+    *f = handoff_describe(&e, j->request->returns);
+    if (e.is_liberal) /* the previous speaker of this node may have adopted it */
+        (void)adoption_inspect(j->nl, f, &(struct adoption){0});
+    if (f->result == HANDOFF_OK && e.tag != j->request->tag)
+        f->result = put_tag(j, e);
+    if (f->result == HANDOFF_OK && needs_loosening(j, &e, told.is_unused) &&
+        tcp_entry_loosen(j->nl, e, j->established_s) < 0)
         return HANDOFF_KERNEL;
-    f->pod = e.new_to;
-    f->source = e.new_from;
-    if (ip_eq(e.from.ip, e.new_from.ip))
-        return HANDOFF_LOCAL_POD;
-    return !return_marks_describe(returns, &e, &f->via) || e.has_zone || e.is_offloaded
-               ? HANDOFF_MARKED
-               : HANDOFF_OK;
+    if (f->result == HANDOFF_OK)
+        tcp_entry_add_fins(j->nl, &e, told.fins);
+    f->fins = e.fins | (e.state == TCP_CONNTRACK_LAST_ACK ? FIN_OF_CLIENT : 0);
+    return f->result;
 }
 
 /* --- the Pod's node --- */
 
-static enum handoff_result verify(struct mnl_socket *nl, const struct handoff_flow *f, uint8_t tag,
-                                  struct tcp_entry *ret)
+static enum handoff_result verify(const struct job *j, struct handoff_flow *f)
 {
-    return tcp_entry_find_own(nl, f, ret) && ret->tag == tag && !ret->is_offloaded
-               ? HANDOFF_OK
-               : HANDOFF_UNTRACKED;
-}
+    struct tcp_entry own;
+    const bool has_own = tcp_entry_find_own(j->nl, f, &own);
+    enum handoff_result adoption;
+    struct adoption a;
 
-static enum handoff_result check(struct tcp_windows *w, const struct handoff_flow *f, uint8_t tag)
-{
-    struct tcp_entry e;
-    const enum handoff_result result = verify(w->nl, f, tag, &e);
-
-    if (result == HANDOFF_OK)
-        tcp_windows_advance(w, e);
-    return result;
-}
-
-/* A bypass proves that this node has adopted the connection. A hand-off creates none, so the entry
- * node never deletes an entry here that the hand-off may still need. */
-static enum handoff_result put_tag(struct mnl_socket *nl, const struct handoff_flow *f, uint8_t tag)
-{
-    struct tcp_entry e;
-
-    if (handoff_is_returned(f->result) || f->result == HANDOFF_KERNEL) /* by give_back_all */
-        return f->result;
-    if (!tcp_entry_find_own(nl, f, &e))
-        return tcp_entry_find_bypass(nl, f, &e) ? HANDOFF_KNOWN : HANDOFF_UNTRACKED;
-    if (e.is_offloaded)
+    if (has_own && own.is_offloaded)
         return HANDOFF_MARKED;
-    if (e.tag == tag)
+    if (has_own && own.tag == j->request->tag) {
+        tcp_entry_add_fins(j->nl, &own, f->fins);
+        f->fins = own.fins;
         return HANDOFF_OK;
-    e.tag = tag;
-    return tcp_entry_change(nl, tcp_entry_write_tag, &e) == 0 ? HANDOFF_UNCONFIRMED
-                                                              : HANDOFF_KERNEL;
+    }
+    adoption = adoption_inspect(j->nl, f, &a);
+    if (!has_own || j->request->step != SHADOW_TAG)
+        return has_own ? HANDOFF_UNTRACKED : adoption;
+    /* The client has connected again, so an entry that we have made for its port has missed the
+     * end. */
+    if (!own.is_liberal && a.taken.is_open && a.taken.is_liberal && !a.taken.lacks_scales &&
+        (ip_eq(a.taken.new_from.ip, f->source.ip) || !a.taken.has_original_ack))
+        (void)tcp_entry_change(j->nl, tcp_entry_write_delete, &a.taken);
+    return put_tag(j, own);
 }
 
 static bool has_same_ips_as_earlier(const struct handoff_flow *first, const struct handoff_flow *f)
@@ -123,11 +108,14 @@ static bool has_same_ips_as_earlier(const struct handoff_flow *first, const stru
     return false;
 }
 
-/* Freezing pairs of IPs is far quicker than freezing each flow. The bypass takes over from it. */
+/* Freezing pairs of IPs is far quicker than freezing each flow, but delays the new connections of
+ * an entry node that still runs. The bypass takes over from the freeze. */
 static int freeze(struct mnl_socket *nl, const char *owner, const struct handoff_request *q)
 {
     int r = 0;
 
+    if (q->count <= FEW_FLOWS)
+        return adoption_freeze(nl, owner, q);
     for (size_t i = 0; i < ARRAY_SIZE(families) && r == 0; i++) {
         struct flow_keys k = {.family = families[i], .bytes = wr_growing()};
 
@@ -148,22 +136,23 @@ static int freeze(struct mnl_socket *nl, const char *owner, const struct handoff
 
 /* The entry node may only seem dead. The bypass then delivers what it still sends. All changes are
  * one system call, which halves the time. */
-static enum handoff_result adopt(struct mnl_socket *nl, struct handoff_flow *f,
-                                 const struct handoff_request *q, uint32_t established_s)
+static enum handoff_result adopt(struct job *j, const struct handoff_flow *f)
 {
+    struct mnl_socket *nl = j->nl;
     CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
     struct tcp_entry own, other, taken, bypass;
     const bool has_other = tcp_entry_find(nl, f->client, f->service, &other) == 0;
     int r;
 
-    /* An open entry belongs to a newer connection of the client. */
-    if ((has_other && other.is_open) || verify(nl, f, q->tag, &own) != HANDOFF_OK)
+    /* An open entry belongs to a newer connection, unless it came through the same entry node. */
+    if ((has_other && other.is_open && !tcp_entry_was_taken(&other, f)) ||
+        !tcp_entry_find_own(nl, f, &own) || own.tag != j->request->tag || own.is_offloaded)
         return HANDOFF_UNTRACKED;
     taken = bypass = own;
     taken.from = bypass.new_to = f->client;
     taken.to = f->service;
-    taken.mark = return_marks_add(q->returns, f, own.mark);
-    bypass.expires_s = established_s;
+    taken.mark = return_marks_add(j->request->returns, f, own.mark);
+    bypass.expires_s = j->established_s;
     if (has_other)
         tcp_entry_write_delete(&w, &other);
     tcp_entry_write_delete(&w, &own);
@@ -172,51 +161,42 @@ static enum handoff_result adopt(struct mnl_socket *nl, struct handoff_flow *f,
     r = netlink_exchange(nl, &w, NULL, NULL);
     if (r == 0 || tcp_entry_find_taken(nl, f, &taken))
         return HANDOFF_OK;
-    f->attempt = (uint32_t)-r;
+    j->error = -r;
     /* Nothing else can be tried if these fail. */
     (void)tcp_entry_change(nl, tcp_entry_write_delete, &own);
     (void)tcp_entry_change(nl, tcp_entry_write_create, &own);
     return HANDOFF_KERNEL;
 }
 
-/* The Pod has closed its side, and the client's answer has taken the bypass. The entry node would
- * have claimed the connection if it were still open there. */
-static bool has_closed_unseen(const struct tcp_entry *e, const struct handoff_flow *f)
+/* While the client's packets take the bypass, the entry sees no ACK or FIN from it. A change that
+ * fails only leaves an entry to its earlier timeout. */
+static enum handoff_result renew(const struct job *j, struct handoff_flow *f)
 {
-    return f->result == HANDOFF_KNOWN && e->state != TCP_CONNTRACK_ESTABLISHED &&
-           e->has_reply_ack && !e->has_original_ack;
-}
+    const bool retires = j->request->step == SHADOW_RETIRE;
+    struct adoption a;
+    const enum handoff_result result = adoption_inspect(j->nl, f, &a);
 
-/* A closed entry is liberal too, and would capture the client's next connection. A sweep can come
- * too late for that. Returns whether the entry is still there. */
-static bool awaits_silence(struct mnl_socket *nl, const struct tcp_entry *e,
-                           const struct handoff_flow *f)
-{
-    return tcp_entry_was_taken(e, f) && e->state == TCP_CONNTRACK_TIME_WAIT &&
-           ((uint64_t)e->expires_s + CONNTRACK_SILENT_S > conntrack_time_wait_s() ||
-            tcp_entry_change(nl, tcp_entry_write_delete, e) < 0);
-}
-
-/* While the client's packets take the bypass, the entry sees no ACK, FIN or reset from it. */
-static enum handoff_result renew(struct mnl_socket *nl, const struct handoff_flow *f,
-                                 uint32_t established_s)
-{
-    struct tcp_entry e, bypass;
-    bool is_open = tcp_entry_find_taken(nl, f, &e);
-    const bool has_bypass = tcp_entry_find_bypass(nl, f, &bypass);
-    const bool is_reset = has_bypass && bypass.state == TCP_CONNTRACK_CLOSE;
-
-    if (is_open && has_closed_unseen(&e, f))
-        is_open = tcp_entry_change(nl, tcp_entry_write_delete, &e) < 0;
-    if (is_open && e.state == TCP_CONNTRACK_ESTABLISHED) {
-        e.expires_s = is_reset ? RESET_S : established_s;
-        (void)tcp_entry_change(nl, tcp_entry_write_timeout, &e); /* the next call tries again */
-    }
-    if (has_bypass && (!is_open || is_reset))
-        (void)tcp_entry_change(nl, tcp_entry_write_delete_bypass, &bypass); /* or it expires */
-    if (is_reset) /* without the bypass, the next renewal would revive the entry */
-        return HANDOFF_UNTRACKED;
-    return is_open || awaits_silence(nl, &e, f) ? HANDOFF_OK : HANDOFF_UNTRACKED;
+    /* Without labels, only the missing claim shows that the client's FIN has taken the bypass. */
+    if (result == HANDOFF_KNOWN && retires && a.taken.fins == FIN_OF_POD &&
+        a.bypass.has_original_ack && !a.taken.has_original_ack)
+        tcp_entry_add_fins(j->nl, &a.taken, FIN_OF_CLIENT);
+    if (result == HANDOFF_KNOWN && a.taken.state == TCP_CONNTRACK_ESTABLISHED)
+        a.taken.expires_s = j->established_s;
+    /* With an outdated ACK of the Pod, the entry would ignore the client's reset. */
+    if (result == HANDOFF_KNOWN)
+        (void)tcp_entry_change(j->nl,
+                               a.taken.has_original_ack || a.bypass.has_original_ack
+                                   ? tcp_entry_write_unheard
+                                   : tcp_entry_write_timeout,
+                               &a.taken);
+    if (!retires)
+        return result;
+    tcp_entry_disarm(j->nl, &a.taken);
+    a.bypass.expires_s = RETIRED_S; /* since Linux 6.0, a fixed timeout cannot be changed */
+    if ((result == HANDOFF_KNOWN || result == HANDOFF_CLOSED) &&
+        tcp_entry_change(j->nl, tcp_entry_write_delete_bypass, &a.bypass) == 0)
+        (void)tcp_entry_change(j->nl, tcp_entry_write_bypass, &a.bypass);
+    return result;
 }
 
 /* --- any node --- */
@@ -232,32 +212,38 @@ static void hold(struct mnl_socket *nl, const char *owner, const struct handoff_
     }
 }
 
+static enum handoff_result do_step(struct job *j, enum handoff_step step, struct handoff_flow *f)
+{
+    if (step == SHADOW_LOOK_UP || step == SHADOW_LOOSEN || step == SHADOW_REFRESH)
+        return look_up(j, f);
+    if (step == SHADOW_RENEW || step == SHADOW_RETIRE)
+        return renew(j, f);
+    if (step == SHADOW_GIVE_BACK && (f->result == HANDOFF_RETURNED || f->result == HANDOFF_KERNEL))
+        return f->result;
+    return step == SHADOW_ADOPT ? adopt(j, f) : verify(j, f);
+}
+
 int shadow_kernel_do(struct mnl_socket *nl, const char *owner, const struct handoff_request *q,
                      struct wr *reply)
 {
-    struct tcp_windows w = {.nl = nl, .owner = owner, .established_s = conntrack_established_s()};
+    struct job j = {nl, q, .established_s = conntrack_established_s()};
     const int r = q->step == SHADOW_ADOPT ? freeze(nl, owner, q) : 0;
 
-    if (q->step == SHADOW_LIST)
-        return conntrack_each(list_entry, &(struct listing){&q->ips, reply, 0});
+    if (q->step == SHADOW_LIST || q->step == SHADOW_RELEASE)
+        return handoff_kernel_do(nl, owner, q, reply);
     if (q->step == SHADOW_HOLD)
         hold(nl, owner, q);
     if (q->step == SHADOW_THAW) {
         freeze_table_delete(nl, owner, false);
-        tcp_windows_thaw(&w);
+        adoption_thaw(nl, owner);
     }
-    if (q->step == SHADOW_TAG)
-        give_back_all(&w, q);
+    if (q->step == SHADOW_GIVE_BACK)
+        give_back_all(nl, owner, q);
     for (struct handoff_flow *f = q->flows; r == 0 && f < q->flows + q->count; f++) {
-        f->result = q->step == SHADOW_LOOK_UP ? look_up(&w, f, q->returns)
-                    : q->step == SHADOW_TAG   ? put_tag(nl, f, q->tag)
-                    : q->step == SHADOW_ADOPT ? adopt(nl, f, q, w.established_s)
-                    : q->step == SHADOW_RENEW ? renew(nl, f, w.established_s)
-                                              : check(&w, f, q->tag);
+        f->result = do_step(&j, q->step, f);
         handoff_flow_write(reply, f);
     }
-    tcp_windows_finish(&w);
-    if (w.has_frozen)
-        wr_u8(reply, 1);
+    if (q->step == SHADOW_ADOPT)
+        wr_u8(reply, (uint8_t)j.error);
     return r;
 }

@@ -4,7 +4,6 @@
 
 #include "conntrack/handoff_kernel.h"
 
-/* Like handoff_kernel_do, for the steps from SHADOW_HOLD on. If one more byte follows the flows,
- * the step has left a table that SHADOW_THAW deletes. */
+/* Like handoff_kernel_do, for the steps from SHADOW_HOLD on. */
 int shadow_kernel_do(struct mnl_socket *nl, const char *owner, const struct handoff_request *q,
                      struct wr *reply);

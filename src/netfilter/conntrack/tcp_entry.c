@@ -2,6 +2,15 @@
 #include "conntrack/tcp_entry.h"
 
 #include "net/netlink_socket.h"
+#include "net/sysctl.h"
+#include "requests/conntrack_wire.h"
+
+#include <linux/netfilter/nf_conntrack_tcp.h>
+
+static uint32_t time_wait_s(void)
+{
+    return sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_time_wait", 120);
+}
 
 int tcp_entry_change(struct mnl_socket *nl,
                      void (*write)(struct netlink_writer *w, const struct tcp_entry *e),
@@ -50,6 +59,41 @@ bool tcp_entry_replace(struct mnl_socket *nl, const struct tcp_entry *old, struc
         return true;
     (void)tcp_entry_change(nl, tcp_entry_write_create, old); /* nothing else can be tried */
     return false;
+}
+
+int tcp_entry_loosen(struct mnl_socket *nl, struct tcp_entry e, uint32_t established_s)
+{
+    if (e.state == TCP_CONNTRACK_ESTABLISHED)
+        e.expires_s = established_s;
+    return tcp_entry_change(nl, tcp_entry_write_liberal, &e);
+}
+
+/* If a change fails in the next three functions, their next call repeats it. */
+void tcp_entry_add_fins(struct mnl_socket *nl, struct tcp_entry *e, uint8_t fins)
+{
+    fins |= e->fins;
+    if (!e->is_liberal || !tcp_state_is_open(e->state) || (fins == e->fins && fins != FINS_OF_BOTH))
+        return;
+    e->fins = fins;
+    e->is_open = fins != FINS_OF_BOTH;
+    e->is_closed = !e->is_open;
+    e->state = e->is_open ? TCP_CONNTRACK_CLOSE_WAIT : TCP_CONNTRACK_TIME_WAIT;
+    e->expires_s =
+        e->is_open ? sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_close_wait", 3600) : time_wait_s();
+    (void)tcp_entry_change(nl, tcp_entry_write_state, e);
+}
+
+void tcp_entry_delete_silent(struct mnl_socket *nl, const struct tcp_entry *e)
+{
+    if (e->state == TCP_CONNTRACK_TIME_WAIT &&
+        (uint64_t)e->expires_s + CONNTRACK_SILENT_S <= time_wait_s())
+        (void)tcp_entry_change(nl, tcp_entry_write_delete, e);
+}
+
+void tcp_entry_disarm(struct mnl_socket *nl, const struct tcp_entry *e)
+{
+    if (e->is_closed && e->is_liberal && !e->lacks_scales && !e->has_zone)
+        (void)tcp_entry_change(nl, tcp_entry_write_strict, e);
 }
 
 bool tcp_entry_find_own(struct mnl_socket *nl, const struct handoff_flow *f, struct tcp_entry *ret)

@@ -17,6 +17,15 @@ bool tcp_entry_leads(const struct tcp_entry *e, struct flow_end from, struct flo
 /* Gives the entry other ends before NAT, and another mark. If that fails, it restores the entry. */
 bool tcp_entry_replace(struct mnl_socket *nl, const struct tcp_entry *old, struct flow_end from,
                        struct flow_end to, uint32_t mark);
+/* Makes the entry liberal. An established one gets that timeout. Returns 0 or -errno. */
+int tcp_entry_loosen(struct mnl_socket *nl, struct tcp_entry e, uint32_t established_s);
+/* Gives a liberal entry the FINs that it has missed. With both, it is closed. */
+void tcp_entry_add_fins(struct mnl_socket *nl, struct tcp_entry *e, uint8_t fins);
+/* Deletes an entry in TIME_WAIT that has been silent for CONNTRACK_SILENT_S. */
+void tcp_entry_delete_silent(struct mnl_socket *nl, const struct tcp_entry *e);
+/* A closed entry that we have made liberal would capture a newer connection on another node, whose
+ * packets would renew it for ever. This turns its window checks on again. */
+void tcp_entry_disarm(struct mnl_socket *nl, const struct tcp_entry *e);
 
 /* On the Pod's node, a connection has its own entry, for the packets from the entry node. A
  * hand-off or an adoption replaces that with a taken one, and an adoption adds a bypass. The first

@@ -31,6 +31,35 @@ static bool read_address(struct ip *ret, struct rd tuple, uint16_t type_v4, uint
     return rd_done(&value);
 }
 
+uint32_t fin_labels_read(struct rd attributes)
+{
+    struct rd value = attribute_find(attributes, CTA_LABELS);
+    uint32_t labels[4] = {0};
+
+    rd_copy(&value, labels, sizeof(labels));
+    return labels[3] & (LABEL_SECOND_FIN | LABEL_FIN(0) | LABEL_FIN(1));
+}
+
+uint8_t tcp_state_read(struct rd attributes)
+{
+    const struct rd tcp =
+        attribute_find(attribute_find(attributes, CTA_PROTOINFO), CTA_PROTOINFO_TCP);
+    struct rd value = attribute_find(tcp, CTA_PROTOINFO_TCP_STATE);
+    const uint8_t state = rd_u8(&value);
+    uint32_t repeated = LABEL_SECOND_FIN;
+
+    if (state != TCP_CONNTRACK_LAST_ACK && state != TCP_CONNTRACK_TIME_WAIT)
+        return state;
+    for (uint16_t direction = 0; direction < 2; direction++) {
+        value = attribute_find(tcp, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL + direction);
+        repeated |= (rd_u8(&value) & IP_CT_TCP_FLAG_CLOSE_INIT) != 0 ? LABEL_FIN(direction) : 0;
+    }
+    return fin_labels_read(attributes) == repeated &&
+                   (~repeated & (LABEL_FIN(0) | LABEL_FIN(1))) != 0
+               ? TCP_CONNTRACK_CLOSE_WAIT
+               : state;
+}
+
 bool tcp_state_is_open(uint8_t conntrack_state)
 {
     return conntrack_state == TCP_CONNTRACK_ESTABLISHED ||
@@ -39,7 +68,7 @@ bool tcp_state_is_open(uint8_t conntrack_state)
 
 bool flow_decode(struct flow *ret, struct rd payload)
 {
-    struct rd original, reply, protocol, port, endpoint_port, status, state, timeout;
+    struct rd original, reply, protocol, port, endpoint_port, status, timeout;
     struct flow f = {0};
     uint32_t flags;
     uint8_t tcp_state;
@@ -51,16 +80,13 @@ bool flow_decode(struct flow *ret, struct rd payload)
     protocol = attribute_find(attribute_find(original, CTA_TUPLE_PROTO), CTA_PROTO_NUM);
     port = attribute_find(attribute_find(original, CTA_TUPLE_PROTO), CTA_PROTO_DST_PORT);
     status = attribute_find(payload, CTA_STATUS);
-    state =
-        attribute_find(attribute_find(attribute_find(payload, CTA_PROTOINFO), CTA_PROTOINFO_TCP),
-                       CTA_PROTOINFO_TCP_STATE);
     f.path.protocol = rd_u8(&protocol);
     f.path.port = rd_u16(&port);
     f.endpoint_port = rd_u16(&endpoint_port);
     flags = rd_u32(&status);
     f.is_masqueraded = (flags & IPS_SRC_NAT) != 0;
     f.is_answered = (flags & IPS_SEEN_REPLY) != 0;
-    tcp_state = rd_u8(&state);
+    tcp_state = tcp_state_read(payload);
     f.is_offloaded = (flags & IPS_OFFLOAD) != 0;
     f.is_open = f.is_answered && (tcp_state_is_open(tcp_state) ||
                                   (f.is_offloaded && f.path.protocol == PROTOCOL_TCP));

@@ -33,11 +33,18 @@ struct flow {
     bool is_answered, is_masqueraded;
     bool is_offloaded; /* to a flowtable; the kernel then lists neither a state nor a timeout */
     bool is_open;      /* a TCP connection that at most one side has closed */
-    bool is_time_wait; /* one with two FINs, which may have come from the same side */
+    bool is_time_wait; /* one with two FINs */
     bool is_reset, is_syn_sent;
     uint32_t expires_s;
 };
 
+/* Conntrack takes a retransmitted FIN for that of the other side. The relay table therefore notes
+ * each FIN in the last of the four words of the entry's labels. */
+#define LABEL_SECOND_FIN (1u << 29)
+#define LABEL_FIN(direction) (1u << (30 + (direction)))
+
+uint32_t fin_labels_read(struct rd attributes); /* of an entry */
+uint8_t tcp_state_read(struct rd attributes);   /* corrected by those labels */
 /* After a FIN, the other side can go on sending for as long as it likes. */
 bool tcp_state_is_open(uint8_t conntrack_state);
 

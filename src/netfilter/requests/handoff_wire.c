@@ -27,7 +27,9 @@ const char *handoff_result_text(enum handoff_result r)
         [HANDOFF_UNCONFIRMED] = "their Pod's node has not confirmed them yet",
         [HANDOFF_FULL] = "this node or their Pod's node has reached the limit of 131,072",
         [HANDOFF_RETURNED] = "their Pod's node has just given them back",
-        [HANDOFF_RETURNED_IDLE] = "their Pod's node has just given them back unused",
+        [HANDOFF_RETURNED_IDLE] = "their Pod's node has just given them back",
+        [HANDOFF_CLOSED] = "they have closed while their Pod's node had them",
+        [HANDOFF_NO_BYPASS] = "their Pod's node cannot give them back",
     };
 
     return texts[r];
@@ -59,7 +61,7 @@ void handoff_flow_write(struct wr *w, const struct handoff_flow *f)
     write_end(w, f->source);
     wr_ip(w, f->via);
     wr_u32(w, f->attempt);
-    wr_u8(w, (uint8_t)f->result);
+    wr_u8(w, (uint8_t)(f->fins << 6 | f->is_unused << 5 | f->result));
 }
 
 static struct flow_end read_end(struct rd *r, enum ip_family family)
@@ -83,6 +85,9 @@ struct handoff_flow handoff_flow_read(struct rd *r)
     f.via = rd_ip(r, family);
     f.attempt = rd_u32(r);
     result = rd_u8(r);
+    f.fins = result >> 6;
+    f.is_unused = (result >> 5 & 1) != 0;
+    result &= HANDOFF_RESULT_MASK;
     if (version != family || result >= HANDOFF_RESULTS)
         *r = (struct rd){.bad = true};
     else

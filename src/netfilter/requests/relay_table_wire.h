@@ -49,6 +49,7 @@ struct relay_order {
     bool takes_udp[RELAY_PEERS_MAX]; /* of each host: it learns our UDP flows */
     bool keeps_udp[RELAY_PEERS_MAX]; /* it gets the datagrams of its own ones */
     bool is_lost[RELAY_PEERS_MAX];   /* other nodes may have adopted its TCP connections */
+    bool shares_closes[RELAY_PEERS_MAX]; /* it drops a SYN with RELAY_TTL_GONE */
 };
 
 enum { RELAY_NO_PEER = UINT8_MAX };
@@ -89,6 +90,7 @@ struct relay_table {
     uint16_t mtu, least_mtu; /* of the interface, and of any on this node */
     bool adopts_connections; /* conntrack_adopts_connections; also set there */
     bool has_ipvs;           /* kube-proxy uses it; also set there */
+    bool lacks_labels;       /* the kernel does; only relay_table_write sets it */
     bool uses_tee;           /* in place of "dup"; only relay_table_write sets it */
 };
 

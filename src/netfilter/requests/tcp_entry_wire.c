@@ -11,8 +11,9 @@
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <linux/netlink.h>
 
-/* The kernel uses these bits only in `last_flags`, and clears them before it copies those. */
-enum { TAG_BIT = IP_CT_EXP_CHALLENGE_ACK, STAGE_BIT = IP_CT_TCP_SIMULTANEOUS_OPEN };
+/* The kernel uses TAG_BIT only in `last_flags`, and clears it before it copies those. Without
+ * FIN_BIT, a SYN would not replace the entry after its close. */
+enum { TAG_BIT = IP_CT_EXP_CHALLENGE_ACK, FIN_BIT = IP_CT_TCP_FLAG_CLOSE_INIT };
 
 /* --- reading --- */
 
@@ -61,7 +62,7 @@ static void read_flags(struct tcp_entry *e, struct rd tcp)
     e->has_original_ack = (flags[0] & IP_CT_TCP_FLAG_MAXACK_SET) != 0;
     e->has_reply_ack = (flags[1] & IP_CT_TCP_FLAG_MAXACK_SET) != 0;
     e->tag = number_in(flags, TAG_BIT);
-    e->stage = (enum tcp_stage)number_in(flags, STAGE_BIT);
+    e->fins = number_in(flags, FIN_BIT);
 }
 
 bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload)
@@ -88,9 +89,13 @@ bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload)
                      attribute_find(original, CTA_TUPLE_ZONE).left +
                      attribute_find(reply, CTA_TUPLE_ZONE).left >
                  0;
-    e.state = find_u8(tcp, CTA_PROTOINFO_TCP_STATE);
+    e.state = tcp_state_read(payload);
+    e.has_original_fin = (fin_labels_read(payload) & LABEL_FIN(0)) != 0;
     e.is_offloaded = (status & IPS_OFFLOAD) != 0;
-    e.is_open = e.is_offloaded || (tcp_state_is_open(e.state) && (status & IPS_ASSURED) != 0);
+    /* In LAST_ACK, the last data may still be missing. */
+    e.is_open =
+        e.is_offloaded || ((tcp_state_is_open(e.state) || e.state == TCP_CONNTRACK_LAST_ACK) &&
+                           (status & IPS_ASSURED) != 0);
     e.is_closed = e.state == TCP_CONNTRACK_TIME_WAIT || e.state == TCP_CONNTRACK_CLOSE;
     read_flags(&e, tcp);
     *ret = e;
@@ -160,20 +165,20 @@ static void put_tcp(struct netlink_writer *w, const struct tcp_entry *created,
 }
 
 /* Turns the flags in `set` on, and those in `changed` off. If `changed` has the bit of the tag or
- * of the stage, that one comes from the entry. */
+ * of the FINs, that one comes from the entry. */
 static struct nf_ct_tcp_flags flags_of(const struct tcp_entry *e, int direction, uint8_t set,
                                        uint8_t changed)
 {
     const int numbers = ((e->tag >> direction & 1) != 0 ? TAG_BIT : 0) |
-                        ((e->stage >> direction & 1) != 0 ? STAGE_BIT : 0);
+                        ((e->fins >> direction & 1) != 0 ? FIN_BIT : 0);
 
     return (struct nf_ct_tcp_flags){(uint8_t)(set | (numbers & changed)), set | changed};
 }
 
-static void put_flags(struct netlink_writer *w, const struct tcp_entry *e, bool is_new, uint8_t set,
-                      uint8_t changed)
+static void put_flags(struct netlink_writer *w, const struct tcp_entry *e, bool has_state,
+                      uint8_t set, uint8_t changed)
 {
-    put_tcp(w, is_new ? e : NULL, flags_of(e, 0, set, changed), flags_of(e, 1, set, changed));
+    put_tcp(w, has_state ? e : NULL, flags_of(e, 0, set, changed), flags_of(e, 1, set, changed));
 }
 
 /* Without the scales, an entry would take data for unacknowledged, and expire after five idle
@@ -203,13 +208,6 @@ void tcp_entry_write_delete(struct netlink_writer *w, const struct tcp_entry *e)
     begin(w, IPCTNL_MSG_CT_DELETE, 0, e);
 }
 
-void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e)
-{
-    begin(w, IPCTNL_MSG_CT_NEW, 0, e);
-    put_flags(w, &(struct tcp_entry){.stage = TCP_SETTLED}, false, IP_CT_TCP_FLAG_BE_LIBERAL,
-              STAGE_BIT);
-}
-
 void tcp_entry_write_tag(struct netlink_writer *w, const struct tcp_entry *e)
 {
     begin(w, IPCTNL_MSG_CT_NEW, 0, e);
@@ -229,25 +227,28 @@ void tcp_entry_write_unheard(struct netlink_writer *w, const struct tcp_entry *e
             (struct nf_ct_tcp_flags){0, IP_CT_TCP_FLAG_MAXACK_SET});
 }
 
-void tcp_entry_write_stage(struct netlink_writer *w, const struct tcp_entry *e)
+void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e)
 {
     tcp_entry_write_timeout(w, e);
     put_flags(w, e, false, liberal_flags(e),
-              STAGE_BIT | IP_CT_TCP_FLAG_MAXACK_SET | IP_CT_TCP_FLAG_DATA_UNACKNOWLEDGED);
+              IP_CT_TCP_FLAG_DATA_UNACKNOWLEDGED | IP_CT_TCP_FLAG_MAXACK_SET);
 }
 
 void tcp_entry_write_strict(struct netlink_writer *w, const struct tcp_entry *e)
 {
     begin(w, IPCTNL_MSG_CT_NEW, 0, e);
-    put_flags(w, &(struct tcp_entry){.stage = TCP_SETTLED}, false, 0,
-              STAGE_BIT | IP_CT_TCP_FLAG_BE_LIBERAL);
+    put_flags(w, e, false, 0, IP_CT_TCP_FLAG_BE_LIBERAL);
+}
+
+void tcp_entry_write_state(struct netlink_writer *w, const struct tcp_entry *e)
+{
+    tcp_entry_write_timeout(w, e);
+    put_flags(w, e, true, 0, FIN_BIT);
 }
 
 /* The kernel translates packets only if it has derived the reply tuple from NAT attributes. */
 void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e)
 {
-    struct tcp_entry made = *e;
-
     begin(w, IPCTNL_MSG_CT_NEW, NLM_F_CREATE | NLM_F_EXCL, e);
     put_tuple(w, CTA_TUPLE_REPLY, e->to, e->from);
     if (!flow_end_eq(e->to, e->new_to))
@@ -255,8 +256,7 @@ void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e)
     if (!flow_end_eq(e->from, e->new_from))
         put_nat(w, CTA_NAT_SRC, e->new_from);
     /* With SACK, an ACK fits only if the entry has seen all data that its sender holds. */
-    made.stage = e->stage == TCP_SETTLED ? TCP_SETTLED : TCP_LEARNING;
-    put_flags(w, &made, true, liberal_flags(e) | IP_CT_TCP_FLAG_SACK_PERM, TAG_BIT | STAGE_BIT);
+    put_flags(w, e, true, liberal_flags(e) | IP_CT_TCP_FLAG_SACK_PERM, TAG_BIT | FIN_BIT);
     put_number(w, CTA_TIMEOUT, e->expires_s);
     put_number(w, CTA_STATUS, IPS_SEEN_REPLY | IPS_ASSURED | IPS_CONFIRMED);
     if (e->mark != 0)

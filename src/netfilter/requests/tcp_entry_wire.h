@@ -12,14 +12,6 @@
  */
 enum { TCP_TAG_MAX = 3 };
 
-/* How far tcp_windows.h has come with an entry. It is stored like the tag, in another flag. */
-enum tcp_stage {
-    TCP_SETTLED,  /* nothing is left to do */
-    TCP_LOOSENED, /* it still has the windows from before the adoption */
-    TCP_LEARNING,
-    TCP_CHECKING, /* packets have fitted its windows for one period */
-};
-
 /* A conntrack entry. */
 struct tcp_entry {
     struct flow_end from, to;         /* of the packets that arrive from the side that opened it */
@@ -28,14 +20,14 @@ struct tcp_entry {
     uint8_t scales[2]; /* of the TCP windows, in both directions */
     uint8_t state;     /* enum tcp_conntrack */
     uint8_t tag;       /* 0: none */
-    enum tcp_stage stage;
+    uint8_t fins; /* FIN_OF_CLIENT or FIN_OF_POD; conntrack notes only who has sent the first one */
+    bool has_original_fin; /* by its labels, so in any state */
     bool has_zone;
     bool lacks_scales; /* conntrack has picked the connection up, so `scales` may be wrong */
-    /* That side has sent a valid ACK since the entry was created, or since tcp_entry_write_stage.
-     * tcp_entry_write_unheard also clears the second one. */
+    /* That side has sent a valid ACK. tcp_entry_write_unheard clears the second one. */
     bool has_original_ack, has_reply_ack;
     bool is_offloaded; /* as in struct flow */
-    bool is_open;      /* tcp_state_is_open and assured, or offloaded */
+    bool is_open;      /* established, and not yet closed; or offloaded */
     bool is_closed;    /* in TIME_WAIT, or reset */
     bool is_liberal;   /* its TCP windows are not checked */
 };
@@ -47,15 +39,16 @@ bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload);
  * `to`. */
 void tcp_entry_write_get(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_delete(struct netlink_writer *w, const struct tcp_entry *e);
-void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e); /* for good */
 void tcp_entry_write_tag(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_timeout(struct netlink_writer *w, const struct tcp_entry *e);
 void tcp_entry_write_unheard(struct netlink_writer *w,
                              const struct tcp_entry *e); /* and the timeout */
-/* Writes the stage and the timeout, and makes the entry liberal. */
-void tcp_entry_write_stage(struct netlink_writer *w, const struct tcp_entry *e);
-void tcp_entry_write_strict(struct netlink_writer *w, const struct tcp_entry *e); /* and settled */
-/* The new entry is liberal, because it has not seen the handshake. An unsettled one is learning. */
+/* Also writes the timeout. The entry forgets its unacknowledged data, which would shorten that, and
+ * its last ACKs, which would make it reject a reset. */
+void tcp_entry_write_liberal(struct netlink_writer *w, const struct tcp_entry *e);
+void tcp_entry_write_strict(struct netlink_writer *w, const struct tcp_entry *e);
+void tcp_entry_write_state(struct netlink_writer *w, const struct tcp_entry *e); /* FINs, timeout */
+/* The new entry is liberal, because it has not seen the handshake. */
 void tcp_entry_write_create(struct netlink_writer *w, const struct tcp_entry *e);
 /* A bypass passes the packets from `from` to `to` with the source NAT of the entry, but does not
  * claim their replies. A SYN replaces it, and a full table evicts it. Its reply tuple leads from

@@ -11,6 +11,7 @@ struct flow_keys {
     struct wr bytes;
     const char *set;
     uint32_t timeout_ms; /* 0: delete them */
+    bool includes_syns;  /* for freeze_table.h */
 };
 
 const char *flow_keys_fields(const struct flow_keys *k); /* as in struct nft_set */

@@ -41,7 +41,8 @@ static void fill(struct nft_batch *b, const void *arg)
         nft_verdict(b, NF_ACCEPT);
 
         if (k->has_ports) {
-            relay_if_flags(b, TCP_SYN, 0); /* the entry node may use the port again */
+            if (!k->includes_syns) /* the entry node may use the port again */
+                relay_if_flags(b, TCP_SYN, 0);
             relay_load_tuple(b, k->family, IPPROTO_TCP);
         } else {
             nft_if_protocol(b, IPPROTO_TCP);

@@ -4,8 +4,9 @@
  * conflicts with ours, or make the Pod reset the connection. All others pass, so a connection
  * continues as soon as it has an entry again, and nothing has to end the freeze.
  *
- * Keys without ports have a table of their own, which also drops SYNs. No other connection can then
- * take the place of one whose entry was just checked. Delete that table as soon as possible.
+ * Keys without ports have a table of their own. With them or `includes_syns`, SYNs are dropped too,
+ * so that no other connection can take the place of one whose entry was just checked. Delete such a
+ * table soon.
  */
 #pragma once
 

@@ -310,6 +310,13 @@ void nft_if_ct_expires_within(struct nft_batch *b, uint32_t ms)
     nft_if(b, NFT_CMP_LTE, &(uint32_t){htonl(ms)}, sizeof(ms));
 }
 
+void nft_if_label_is_clear(struct nft_batch *b, const uint32_t label[4])
+{
+    nft_load_ct(b, NFT_KEY, NFT_CT_LABELS);
+    put_bitwise(b, label, (uint32_t[4]){0}, 4 * sizeof(*label));
+    nft_if(b, NFT_CMP_NEQ, label, 4 * sizeof(*label));
+}
+
 void nft_if_ct_any(struct nft_batch *b, uint32_t key, uint32_t bits)
 {
     nft_load_ct(b, NFT_KEY, key);

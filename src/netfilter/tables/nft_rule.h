@@ -60,6 +60,7 @@ void nft_if_to_port(struct nft_batch *b, uint8_t protocol, uint16_t port);
 /* (TCP flags & mask) == value. The rule must already have matched TCP. */
 void nft_if_tcp_flags(struct nft_batch *b, uint8_t mask, uint8_t value);
 void nft_if_ct_expires_within(struct nft_batch *b, uint32_t ms);
+void nft_if_label_is_clear(struct nft_batch *b, const uint32_t label[4]);
 void nft_if_ct_any(struct nft_batch *b, uint32_t key, uint32_t bits);
 void nft_if_ct_bits(struct nft_batch *b, uint32_t key, uint32_t mask, uint32_t value);
 

@@ -3,6 +3,7 @@
 
 #include "base/ip_wire.h"
 #include "net/attribute_wire.h"
+#include "requests/conntrack_wire.h"
 #include "requests/handoff_wire.h"
 #include "tables/relay_rule.h"
 
@@ -18,13 +19,41 @@ enum {
     TCP_PSH = 8,
 };
 
+static void set_label(struct nft_batch *b, uint32_t label)
+{
+    nft_load(b, NFT_KEY, (uint32_t[4]){[3] = label}, 4 * sizeof(label));
+    nft_store_ct(b, NFT_CT_LABELS);
+}
+
+/* For tcp_state_read. The chain ends here unless both sides have sent a FIN. */
+static void put_labels(struct nft_batch *b)
+{
+    relay_if_flags(b, TCP_FIN, TCP_FIN);
+    nft_if_ct_expires_within(b, LAST_ACK_MS);
+    set_label(b, LABEL_SECOND_FIN);
+    nft_end(b);
+
+    for (uint8_t direction = 0; direction < 2; direction++) {
+        relay_if_flags(b, TCP_FIN, TCP_FIN);
+        nft_load_ct(b, NFT_KEY, NFT_CT_DIRECTION);
+        nft_if_equal(b, &direction, 1);
+        set_label(b, LABEL_FIN(direction));
+        nft_if_label_is_clear(b, (uint32_t[4]){[3] = LABEL_FIN(1 - direction)});
+        nft_verdict(b, NFT_RETURN);
+    }
+}
+
 void relay_opened_put_objects(struct nft_batch *b, const struct relay_table *t)
 {
+    nft_add_chain(b, CLOSING_CHAIN);
+    if (!t->lacks_labels)
+        put_labels(b);
+    if (!t->notes_opened)
+        return;
     nft_add_set(b,
                 &(struct nft_set){RELAY_OPENED_SET, "aapp", NULL, NFT_SET_TIMEOUT | NFT_SET_EVAL,
                                   RELAY_OPENED_MS, OPENED_MAX},
                 t->family);
-    nft_add_chain(b, CLOSING_CHAIN);
     relay_if_flags(b, TCP_SYN, 0);
     nft_if_ct_expires_within(b, LAST_ACK_MS);
     nft_load_original_flow(b, t->family);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The part of the relay table that notes new TCP connections, for relay/shadows.h.
+ * The part of the relay table that notes new TCP connections, for relay/shadows.h. It also labels
+ * the entries of all connections with their FINs.
  *
  * A SYN adds its connection to a set. The second FIN or a reset makes the element expire, so a
  * short connection costs the speaker nothing. The rules never delete an element, because old

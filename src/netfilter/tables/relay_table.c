@@ -33,6 +33,7 @@ enum {
     LIKELY_MS = 10000,
     FITS_MS = 500,
     DOUBT_MS = 2000,
+    ENDED_MS = 30000, /* the peer has swept its closed entries by then */
     DOUBT_KEPT_MS = 60000,
     NEWS_MS = 3000,                         /* the speaker reads these sets at least every 2 s */
     TEST_LEASE_MS = RELAY_LEASE_MS - 10000, /* peers must stop asking before the rules expire */
@@ -50,6 +51,8 @@ struct relay_name relay_table_name(const char *owner, const char *interface)
 }
 
 /* --- parts of several chains --- */
+
+static const uint8_t ends[] = {TCP_FIN, TCP_RST};
 
 static void count(struct nft_batch *b, enum relay_counter c)
 {
@@ -124,8 +127,7 @@ static void put_arriving(struct nft_batch *b, const struct relay_table *t)
     const bool is_v4 = t->family == IP_V4;
     const uint32_t high_ttl_bits = 0xe0;
 
-    if (t->notes_opened)
-        relay_opened_put_closing(b, t);
+    relay_opened_put_closing(b, t);
 
     _Static_assert(RELAY_TTL_MAX < 0x20, "a peer's packet has none of these bits");
     nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_NETWORK_HEADER, is_v4 ? 8 : 4, sizeof(uint32_t));
@@ -217,6 +219,20 @@ static void put_inspect(struct nft_batch *b, const struct relay_table *t)
 
     relay_if_flags(b, TCP_SYN, 0);
     nft_go(b, NFT_GOTO, "classify");
+
+    /* This SYN comes from put_reopen, and conntrack has already done its work. */
+    relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
+    nft_if_protocol(b, IPPROTO_TCP);
+    relay_load_mac(b, RELAY_SENDER);
+    nft_if_in(b, "peers");
+    nft_verdict(b, NF_DROP);
+
+    relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
+    relay_load_flow(b, t);
+    nft_if_in(b, "ended");
+    nft_load_meta(b, NFT_KEY, NFT_META_MARK); /* another program's mark would be lost */
+    nft_if_equal(b, &(uint32_t){0}, sizeof(uint32_t));
+    nft_go(b, NFT_JUMP, "reopen");
 
     if (has_udp(t)) {
         nft_if_protocol(b, IPPROTO_UDP);
@@ -372,9 +388,34 @@ static void put_test(struct nft_batch *b, const struct relay_table *t)
 
 /* --- chains of the node that receives a packet from the client --- */
 
+/* A client reuses the port of a connection that has just closed on a peer. That entry could capture
+ * the new connection after the next move, but a copy of the SYN makes conntrack delete it. */
+static void put_reopen(struct nft_batch *b, const struct relay_table *t)
+{
+    for (size_t i = 0; i < t->peers.asked; i++) {
+        if (!t->peers.shares_closes[i])
+            continue;
+        relay_load_flow_at(b, t, &t->peers.hosts[i]);
+        nft_if_in(b, RELAY_FLOW_SET);
+        relay_set_mark(b, 0);
+        relay_say(b, RELAY_TTL_GONE);
+        relay_copy_to(b, t, &t->peers.hosts[i]);
+        relay_set_ttl(b, RELAY_TTL_MAX + 1);
+        nft_end(b);
+    }
+    relay_set_mark(b, 0);
+    nft_end(b);
+}
+
 /* A learned flow takes one hop, and no rate limit applies. */
 static void put_stray(struct nft_batch *b, const struct relay_table *t)
 {
+    for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
+        relay_if_flags(b, ends[i], ends[i]);
+        relay_load_flow(b, t);
+        nft_change_set(b, NFT_DYNSET_OP_UPDATE, "ended");
+        nft_end(b);
+    }
     for (size_t i = 0; i < t->peers.awaited; i++) {
         if (t->peers.is_lost[i])
             continue;
@@ -505,8 +546,6 @@ static void put_learn(struct nft_batch *b, const struct relay_table *t)
 
 static void put_deliver(struct nft_batch *b, const struct relay_table *t)
 {
-    static const uint8_t ends[] = {TCP_FIN, TCP_RST};
-
     relay_load_flow(b, t);
     nft_change_set(b, NFT_DYNSET_OP_UPDATE, RELAY_SERVED_SET);
     nft_end(b);
@@ -615,6 +654,7 @@ static void put_sets(struct nft_batch *b, const struct relay_table *t)
         {RELAY_USED_SET, "m", NULL, DYNAMIC, NEWS_MS, SMALL_SET_MAX},
         {RELAY_MOVED_SET, "a", NULL, DYNAMIC, NEWS_MS, SMALL_SET_MAX},
         {RELAY_SERVED_SET, "aapp", NULL, DYNAMIC, FLOW_IDLE_MS, FLOWS_MAX},
+        {"ended", "aapp", NULL, DYNAMIC, ENDED_MS, SMALL_SET_MAX},
         {"doubted", "aapp", NULL, DYNAMIC, DOUBT_KEPT_MS, SMALL_SET_MAX},
         {"just_doubted", "aapp", NULL, DYNAMIC, DOUBT_MS, SMALL_SET_MAX},
         {"fits", "e", NULL, DYNAMIC, FITS_MS, SMALL_SET_MAX},
@@ -655,7 +695,7 @@ static const struct relay_chain chains[] = {
     {"learn", put_learn},         {"nobody", put_nobody},       {"ask_next", put_ask_next},
     {"excess", put_excess},       {"ask_first", put_ask_first}, {"guess", put_guess},
     {"forget", put_forget},       {"stray", put_stray},         {"test", put_test},
-    {"doubt", put_doubt},         {"classify", put_classify},
+    {"doubt", put_doubt},         {"classify", put_classify},   {"reopen", put_reopen},
 };
 
 static void fill(struct nft_batch *b, const void *arg)
@@ -670,10 +710,9 @@ static void fill(struct nft_batch *b, const void *arg)
     put_counter(b, RELAY_SEARCHES);
     put_counter(b, RELAY_RESULTS);
     put_sets(b, t);
-    if (t->notes_opened) {
+    if (t->notes_opened)
         put_counter(b, RELAY_UNNOTED);
-        relay_opened_put_objects(b, t);
-    }
+    relay_opened_put_objects(b, t);
     if (relay_has_steering(t))
         relay_steering_put_chain(b, t);
     if (relay_has_balancing(t))
@@ -706,15 +745,14 @@ static void delete_table(struct nft_batch *b, const void *arg)
 
 int relay_table_write(struct mnl_socket *nl, const struct relay_table *t)
 {
+    CLEANUP(xfreep) struct relay_table *other = xmalloc(sizeof(*other));
     const uint8_t protocol = nft_family(t->family);
     int r = nft_change_table(nl, t->name, protocol, fill, t);
 
     /* The kernel of Talos has TEE but no "dup". nft cannot load a saved ruleset with TEE. */
-    if (r == -ENOENT) {
-        CLEANUP(xfreep) struct relay_table *other = xmalloc(sizeof(*other));
-
-        *other = *t;
-        other->uses_tee = true;
+    *other = *t;
+    while ((r == -ENOENT && !other->uses_tee) || (r == -EOPNOTSUPP && !other->lacks_labels)) {
+        *(r == -ENOENT ? &other->uses_tee : &other->lacks_labels) = true;
         r = nft_change_table(nl, t->name, protocol, fill, other);
     }
     /* Outdated rules must not stay. This also removes a table that has another layout. */
@@ -767,6 +805,7 @@ uint64_t relay_table_hash(const struct relay_table *t)
         hash = hash_bytes(hash_bytes(hash, ip.bytes, IP_KEY_LEN), t->peers.hosts[i].mac, MAC_LEN);
     }
     hash = hash_bytes(hash, (const uint8_t *)t->peers.is_lost, t->peers.count);
+    hash = hash_bytes(hash, (const uint8_t *)t->peers.shares_closes, t->peers.count);
     hash = hash_bytes(hash, (const uint8_t *)t->peers.keeps_udp, t->peers.count);
     return hash_bytes(hash, (const uint8_t *)t->peers.takes_udp, t->peers.count);
 }

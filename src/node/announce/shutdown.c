@@ -116,6 +116,7 @@ void shutdown_set_departure(struct shutdown *s, struct departure d)
 {
     s->departure = d;
     s->has_departure = true;
+    relay_guess_shutdown(s->parts.relay, d.may_shut_down);
     relay_set_draining(s->parts.relay, hands_off(s));
     end_routes_when_known(s);
     end_when_given(s);

@@ -9,13 +9,15 @@
 #include "relay/handoff_pace_fsm.h"
 #include "relay/handoff_post.h"
 #include "relay/handoff_remnants.h"
+#include "relay/shadows.h"
 
 #include <event2/util.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define REST_NS ((FREEZE_MS + 1000) * NS_PER_MS)
-#define SEEK_WAIT_NS NS_PER_SEC /* only the node that has the Pod replies */
+#define SEEK_WAIT_NS NS_PER_SEC   /* only the node that has the Pod replies */
+#define SHADOW_WAIT_NS NS_PER_SEC /* for the shadows of young connections, in a shutdown */
 
 enum {
     WINDOW = 256,      /* offers at a time. Their messages fit into a socket's default buffer. */
@@ -39,6 +41,8 @@ struct handoff {
     void *finished_arg;
     struct timer work, tick, next_pass, rest, finish;
     bool is_draining, has_frozen;
+    struct shadows *shadows; /* handoff_prefer_adoption */
+    struct mono shadows_until;
 
     struct flows waiting[HANDOFF_ACTIONS]; /* for the rules process */
     struct flows asked;                    /* it works on these */
@@ -215,7 +219,7 @@ static void end_pass(struct handoff *h)
     const struct handoff_pass pass = {
         .began = h->pass_began,
         .list_ns = h->list_ns,
-        .has_progress = done > 0,
+        .has_progress = done + h->results[HANDOFF_UNCONFIRMED] > 0,
         .needs_retry = h->results[HANDOFF_NO_ANSWER] + h->results[HANDOFF_NOT_DRAINED] > 0 ||
                        (h->results[HANDOFF_NO_ENDPOINT] > 0 &&
                         mono_sub(h->pass_began, h->first_seek) < SEEK_WAIT_NS),
@@ -223,8 +227,9 @@ static void end_pass(struct handoff *h)
 
     if (done > 0)
         log_info("handed connections to the nodes of their Pods", F_S("event", "handOff"),
-                 F_U("count", done), F_U("remaining", h->listed.count - done));
-    h->results[HANDOFF_OK] = 0;
+                 F_U("count", done),
+                 F_U("remaining", h->listed.count - done - h->results[HANDOFF_KNOWN]));
+    h->results[HANDOFF_OK] = h->results[HANDOFF_KNOWN] = 0;
     memcpy(h->report.remaining, h->results, sizeof(h->results));
     memset(h->results, 0, sizeof(h->results));
     if (!h->checks.is_leaving)
@@ -247,7 +252,18 @@ static void seek(struct handoff *h, const struct handoff_flow *f)
         on_send(h, handoff_id_of(peers[i]), HANDOFF_SEEK, f);
 }
 
-static void offer_some(struct handoff *h)
+/* HANDOFF_OK if the connection must be offered, and HANDOFF_KNOWN if it has been adopted. */
+static enum handoff_result try_adoption(const struct handoff *h, const struct handoff_flow *f,
+                                        const char *node)
+{
+    const enum handoff_result r = shadows_leave(h->shadows, f, node);
+
+    if (r == HANDOFF_OK || (r == HANDOFF_UNCONFIRMED && mono_before(mono_now(), h->shadows_until)))
+        return HANDOFF_UNCONFIRMED;
+    return r == HANDOFF_KNOWN ? r : HANDOFF_OK;
+}
+
+static void offer_some(struct handoff *h, struct flows *ret_offered)
 {
     const bool is_late = !handoff_pace_may_offer(&h->pace, mono_now());
 
@@ -268,14 +284,18 @@ static void offer_some(struct handoff *h)
             f->result = handoff_checks_give(&h->checks, f, &node);
         if (f->result == HANDOFF_NO_ENDPOINT)
             seek(h, f);
+        if (f->result == HANDOFF_OK)
+            f->result = try_adoption(h, f, node);
         if (f->result == HANDOFF_OK && is_late)
             f->result = HANDOFF_NO_TIME;
         if (f->result == HANDOFF_OK && handoff_fsm_is_silent(&h->fsm, handoff_id_of(node)))
             f->result = HANDOFF_NO_ANSWER;
-        if (f->result == HANDOFF_OK)
-            handoff_fsm_offer(&h->fsm, mono_now(), handoff_id_of(node), f);
-        else
+        if (f->result != HANDOFF_OK) {
             h->results[f->result]++;
+            continue;
+        }
+        flows_add(ret_offered, f);
+        handoff_fsm_offer(&h->fsm, mono_now(), handoff_id_of(node), f);
     }
     if (mono_is_set(h->pass_began) && !h->is_listing && h->fsm.offers == 0)
         end_pass(h);
@@ -285,9 +305,13 @@ static void offer_some(struct handoff *h)
 
 static void on_work(void *arg)
 {
+    CLEANUP(flows_done) struct flows offered = {0};
     struct handoff *h = arg;
 
-    offer_some(h);
+    offer_some(h, &offered);
+    if (offered.count > 0)
+        ask(h, &(struct handoff_request){HANDOFF_LOOSEN, offered.items, .count = offered.count},
+            NULL);
     act(h);
     handoff_post_flush(&h->post);
     if (h->fsm.items.count > 0 && !timer_is_pending(&h->tick))
@@ -336,6 +360,12 @@ void handoff_leave(struct handoff *h, struct mono deadline)
     h->pace.deadline = deadline;
     h->first_seek = (struct mono){0};
     handoff_hurry(h);
+}
+
+void handoff_prefer_adoption(struct handoff *h, struct shadows *shadows)
+{
+    h->shadows = shadows;
+    h->shadows_until = mono_earlier(h->shadows_until, mono_add(mono_now(), SHADOW_WAIT_NS));
 }
 
 static void on_finish(void *arg)

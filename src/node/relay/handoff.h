@@ -28,6 +28,9 @@ void handoff_hurry(struct handoff *h); /* an obstacle may have gone */
 /* The process will be killed at `deadline`. It takes no more connections, and hurries its passes.
  */
 void handoff_leave(struct handoff *h, struct mono deadline);
+/* The shutdown may be false, and only an adoption can be undone. So only the connections that
+ * `shadows` cannot protect are handed off. It is borrowed, and may be NULL. */
+void handoff_prefer_adoption(struct handoff *h, struct shadows *shadows);
 /* After handoff_leave, when the traffic has moved away. Calls `done` later, but before the
  * deadline. */
 void handoff_finish(struct handoff *h, void (*done)(void *arg), void *arg);

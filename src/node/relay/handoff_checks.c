@@ -22,12 +22,24 @@ struct unlisted_pod {
     struct mono until; /* both are valid until then */
 };
 
+struct arrival {
+    struct ip_key key;
+    uint32_t links[HANDOFF_LINKS_MAX]; /* ifindexes */
+    size_t count;
+};
+
+static void free_all(struct map *m)
+{
+    MAP_EACH (m, e)
+        free(e->value);
+    map_done(m);
+}
+
 void handoff_checks_rest(struct handoff_checks *c)
 {
     c->read_at = (struct mono){0};
-    MAP_EACH (&c->unlisted, e)
-        free(e->value);
-    map_done(&c->unlisted);
+    free_all(&c->unlisted);
+    free_all(&c->arrivals);
     c->routes = routes_free(c->routes);
 }
 
@@ -43,12 +55,13 @@ enum handoff_result handoff_checks_obstacle(struct handoff_checks *c)
     return membership_has_key(c->options->membership) ? HANDOFF_OK : HANDOFF_NO_KEY;
 }
 
-static void refresh_obstacle(struct handoff_checks *c)
+static void refresh(struct handoff_checks *c)
 {
     if (mono_is_set(c->read_at) && mono_sub(mono_now(), c->read_at) < FRESH_NS)
         return;
     c->obstacle = handoff_checks_obstacle(c);
     c->read_at = mono_now();
+    free_all(&c->arrivals);
 }
 
 static const char *node_of(const struct handoff_checks *c, struct ip pod)
@@ -62,6 +75,12 @@ static struct unlisted_pod *unlisted_get(struct handoff_checks *c, struct ip pod
     struct unlisted_pod *p = map_find(&c->unlisted, &key, sizeof(key));
 
     if (p == NULL) {
+        MAP_EACH (&c->unlisted, e) { /* a busy node never rests */
+            const struct unlisted_pod *old = e->value;
+
+            if (mono_before(old->until, mono_now()))
+                free(map_del(&c->unlisted, &old->key, sizeof(key)));
+        }
         p = xcalloc(1, sizeof(*p));
         p->key = key;
         (void)map_put(&c->unlisted, &p->key, sizeof(key), p); /* it is new */
@@ -158,6 +177,45 @@ static enum handoff_result check_route(struct handoff_checks *c, const struct ha
     return result;
 }
 
+static void add_arrival(void *arg, const struct interface *link, struct ip ip)
+{
+    struct arrival *a = arg;
+
+    (void)ip;
+    if (a->count < ARRAY_SIZE(a->links))
+        a->links[a->count++] = link->ifindex;
+}
+
+/* Both directions, on the entry node. A request is forwarded only on the link where it arrives. */
+static enum handoff_result check_paths(struct handoff_checks *c, struct handoff_flow *f,
+                                       const char *peer, bool is_shutdown)
+{
+    const enum handoff_result replies = check_route(c, f, peer, is_shutdown, &f->via);
+    const struct ip_key key = ip_key(f->service.ip);
+    size_t links = 0, usable = 0;
+    struct arrival *a;
+
+    refresh(c);
+    a = map_find(&c->arrivals, &key, sizeof(key));
+    if (a == NULL) {
+        a = xcalloc(1, sizeof(*a));
+        a->key = key;
+        (void)map_put(&c->arrivals, &a->key, sizeof(key), a); /* it is new */
+        c->options->each_link(c->options->arg, &(struct ip_list){&f->service.ip, 1, 1}, add_arrival,
+                              a);
+    }
+    for (size_t i = 0; i < a->count * c->links->count; i++) {
+        struct relay_link *l = c->links->items[i / a->count];
+
+        if (l->ifindex != a->links[i % a->count] || l->family != f->service.ip.family ||
+            !l->has_table)
+            continue;
+        links++;
+        usable += is_usable(c, relay_fsm_find(&l->fsm, peer));
+    }
+    return replies == HANDOFF_OK && (links == 0 || usable < links) ? HANDOFF_NO_PEER : replies;
+}
+
 /* A speaker that has left gets no heartbeats, so all others may seem dead to it. */
 static bool can_take(const struct handoff_checks *c, const char *node)
 {
@@ -185,7 +243,7 @@ enum handoff_result handoff_checks_give(struct handoff_checks *c, struct handoff
         return HANDOFF_ANNOUNCED;
     if (o->drain_of(o->arg, node) != RELAY_IN_SERVICE)
         return HANDOFF_BOTH_DRAINED;
-    return can_take(c, node) ? check_route(c, f, node, c->is_leaving, &f->via) : HANDOFF_NO_PEER;
+    return can_take(c, node) ? check_paths(c, f, node, c->is_leaving) : HANDOFF_NO_PEER;
 }
 
 /* For an unlisted Pod, our conntrack entry is the evidence. */
@@ -203,7 +261,7 @@ enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct h
     const struct relay_options *o = c->options;
     const bool has_left = relay_member_has_left(o->membership, from);
 
-    refresh_obstacle(c);
+    refresh(c);
     if (c->obstacle != HANDOFF_OK)
         return c->obstacle;
     if (o->drain_of(o->arg, from) == RELAY_IN_SERVICE && !has_left)
@@ -216,19 +274,16 @@ enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct h
 }
 
 enum handoff_result handoff_checks_shadow(struct handoff_checks *c, struct handoff_flow *f,
-                                          const char **ret_node)
+                                          const char **node)
 {
-    const char *node = node_of(c, f->pod.ip);
-
-    if (node == NULL) {
-        node = unlisted_get(c, f->pod.ip)->node;
-        if (*node == '\0')
+    if (*node == NULL)
+        *node = node_of(c, f->pod.ip);
+    if (*node == NULL) {
+        *node = unlisted_get(c, f->pod.ip)->node;
+        if (**node == '\0')
             return HANDOFF_NO_ENDPOINT;
     }
-    if (str_eq(node, c->options->node))
-        return HANDOFF_LOCAL_POD;
-    *ret_node = node;
-    return check_route(c, f, node, true, &f->via);
+    return str_eq(*node, c->options->node) ? HANDOFF_LOCAL_POD : check_paths(c, f, *node, true);
 }
 
 /* The entry node may only seem dead. So replies may use another link only if they did so before. */

@@ -16,7 +16,8 @@ struct handoff_checks {
     bool is_leaving;       /* this speaker is about to exit */
     struct routes *routes; /* NULL until it is needed */
     struct map unlisted;   /* struct ip_key -> a Pod that is in no EndpointSlice; owned */
-    struct mono read_at;   /* of `obstacle` */
+    struct map arrivals;   /* struct ip_key -> the links on which its clients arrive; owned */
+    struct mono read_at;   /* of `arrivals` and `obstacle` */
     enum handoff_result obstacle;
 };
 
@@ -31,9 +32,9 @@ enum handoff_result handoff_checks_give(struct handoff_checks *c, struct handoff
 enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct handoff_flow *f,
                                         const char *from);
 
-/* The same two for shadows.h. The first one sets *ret_node whenever the Pod is on another node. */
+/* The same two for shadows.h. The first one looks for the Pod's node if `*node` is NULL. */
 enum handoff_result handoff_checks_shadow(struct handoff_checks *c, struct handoff_flow *f,
-                                          const char **ret_node);
+                                          const char **node);
 enum handoff_result handoff_checks_keep(struct handoff_checks *c, const struct handoff_flow *f,
                                         const char *from);
 

@@ -79,8 +79,10 @@ static void on_tell(void *arg)
 void handoff_remnants_tell(struct handoff_remnants *r, const struct handoff_flow *flows,
                            size_t count, void (*done)(void *arg), void *arg)
 {
-    for (size_t i = 0; i < count; i++)
-        list_add(&r->own, &flows[i]);
+    for (size_t i = 0; i < count; i++) {
+        if (flows[i].result != HANDOFF_KNOWN) /* not adopted */
+            list_add(&r->own, &flows[i]);
+    }
     r->began = mono_now();
     r->done = done;
     r->arg = arg;

@@ -9,6 +9,7 @@
 #include "relay/handoff_post.h"
 #include "relay/other_proxy.h"
 #include "relay/relay_members.h"
+#include "relay/relay_verdict.h"
 #include "relay/shadows.h"
 #include "rules/closed_flows.h"
 #include "rules/rules_process.h"
@@ -406,6 +407,12 @@ void relay_on_leave(struct relay *r, struct mono deadline)
     hurry(r);
 }
 
+void relay_guess_shutdown(struct relay *r, bool may_shut_down)
+{
+    if (r != NULL)
+        handoff_prefer_adoption(r->handoff, may_shut_down ? r->shadows : NULL);
+}
+
 void relay_finish_handoff(struct relay *r, void (*done)(void *arg), void *arg)
 {
     handoff_finish(r->handoff, done, arg);
@@ -413,7 +420,7 @@ void relay_finish_handoff(struct relay *r, void (*done)(void *arg), void *arg)
 
 void relay_tell_shutdown(const struct relay *r)
 {
-    relay_members_tell_shutdown(&r->members);
+    relay_members_tell_shutdown(&r->members, true);
     handoff_log_remaining(r->handoff);
 }
 
@@ -483,7 +490,8 @@ bool relay_is_answering(const struct relay *r, const char *node)
         struct relay_link *l = r->links.items[i];
         const struct relay_peer *p = relay_fsm_find(&l->fsm, node);
 
-        if (p != NULL && l->has_table && l->fsm.has_gossip && relay_peer_only_seems_dead(p))
+        if (p != NULL && l->has_table && l->fsm.has_gossip &&
+            relay_judge(p, mono_now()).only_seems_dead)
             return true;
     }
     return false;

@@ -64,6 +64,7 @@ void relay_set_shares(struct relay *r, struct relay_shares shares);
 void relay_set_draining(struct relay *r, bool is_draining); /* relay/handoff.h */
 /* Call it when the speaker begins to shut down. It will be killed at `deadline`. */
 void relay_on_leave(struct relay *r, struct mono deadline);
+void relay_guess_shutdown(struct relay *r, bool may_shut_down); /* handoff_prefer_adoption */
 /* Handles a message from a speaker that has left the gossip. */
 void relay_heard_parting(struct relay *r, const uint8_t *bytes, size_t len);
 /* Handles a member's message. Returns false if it is of another kind. */

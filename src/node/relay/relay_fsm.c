@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "relay/relay_fsm.h"
 
+#include "relay/relay_verdict.h"
+
 #include <string.h>
 
-#define SUSPECT_NS (RELAY_ROUND_NS / 2)
-#define GIVE_UP_NS (7 * RELAY_ROUND_NS / 2)
-#define GIVE_UP_ALIVE_NS (30 * NS_PER_SEC)
 #define SMALL_TEST_NS (10 * NS_PER_SEC)
-#define GIVE_UP_OFF_NS (150 * NS_PER_MS) /* the membership has already probed it for a second */
-#define DOUBT_NS (2 * NS_PER_SEC)        /* on a full link, a peer can seem dead for a moment */
 #define FORGET_NS (RELAY_LEASE_MS * NS_PER_MS)
 #define HOLD_START_NS (3 * NS_PER_SEC)   /* to join the other speakers and test them */
 #define HOLD_PEER_NS (1 * NS_PER_SEC)    /* to test a new peer */
@@ -16,9 +13,7 @@
 #define HOLD_LEFT_NS (4 * NS_PER_SEC)    /* the hand-off of a shutdown */
 #define HOLD_QUEUES_NS (750 * NS_PER_MS) /* afterwards, for searches that wait on full links */
 #define HOLD_ADOPTION_NS (3 * NS_PER_SEC / 2) /* the Pods' nodes then say if they need longer */
-#define HOLD_EXIT_NS (2 * RELAY_ROUND_NS)     /* each round renews it */
-#define SETTLED_NS (2 * NS_PER_SEC)
-#define RESET_NS (30 * NS_PER_SEC) /* each client with data has retransmitted by then */
+#define RESET_NS (30 * NS_PER_SEC)            /* each client with data has retransmitted by then */
 
 #define TICK_NS (9 * RELAY_ROUND_NS / 10)   /* "in every round", even if one is a little early */
 #define ROUTINE_NS (30 * NS_PER_SEC)        /* between the tests of one healthy peer */
@@ -30,8 +25,6 @@
 /* Without a speaker, a peer's rules expire 260 to 290 s after its last hello, or later. We must
  * notice that at once, because a search would then end there with a reset. */
 #define UNHEARD_NS (240 * NS_PER_SEC)
-#define UDP_WAIT_NS (3 * NS_PER_SEC)
-#define FLAP_NS (60 * NS_PER_SEC)
 _Static_assert(ROUTINE_MAX_NS < UNHEARD_NS, "a healthy peer is heard in time");
 #define FIRST_HELLO_NS (10 * NS_PER_SEC) /* a new speaker is greeted several times by then */
 
@@ -96,13 +89,14 @@ struct relay_peer *relay_fsm_find(struct relay_fsm *f, const char *node)
 }
 
 /* The learned flows lead to a node that has handed most of them off. After its power-off, it could
- * no longer tell us so. */
-static bool on_shutdown(struct relay_peer *p, struct mono now)
+ * no longer tell us so. It says this before the adoption, and again after the hand-off. */
+static bool on_shutdown(struct relay_peer *p, struct mono now, bool is_last)
 {
-    if (p == NULL || p->shuts_down)
+    if (p == NULL)
         return false;
     p->shuts_down = p->has_stale_flows = true;
-    p->hold_until = mono_add(now, HOLD_QUEUES_NS);
+    if (is_last || mono_sub(p->hold_until, now) < HOLD_QUEUES_NS)
+        p->hold_until = mono_add(now, HOLD_QUEUES_NS);
     return true;
 }
 
@@ -112,7 +106,7 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
     bool is_new, has_changed, needs_hold;
 
     if (h->shuts_down)
-        return on_shutdown(p, now);
+        return on_shutdown(p, now, !h->adopts);
     if (p != NULL && !relay_host_eq(&p->host, &h->host))
         remove_peer(f, (size_t)(p - f->peers));
     p = find_host(f, &h->host);
@@ -124,11 +118,12 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
     memcpy(p->node, h->node, sizeof(p->node));
     p->is_blocked = h->is_blocked;
     p->hears_leaving = h->hears_leaving;
-    p->gives_back = h->gives_back;
     p->shuts_down = p->has_stale_flows = false;
     needs_hold = h->adopts || (h->has_lost_entries && !p->has_lost_entries);
     p->has_lost_entries = h->has_lost_entries;
-    has_changed = p->takes_udp != h->takes_udp || p->shadow_epoch != h->shadow_epoch || needs_hold;
+    has_changed = p->takes_udp != h->takes_udp || p->shadow_epoch != h->shadow_epoch ||
+                  p->shares_closes != h->shares_closes || needs_hold;
+    p->shares_closes = h->shares_closes;
     p->takes_udp = h->takes_udp;
     p->shadow_epoch = h->shadow_epoch;
     if (needs_hold)
@@ -142,43 +137,20 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
     return is_new || has_changed;
 }
 
-/* The nodes of the Pods adopt its connections, and it has no speaker that could claim them. */
-static bool is_gone(const struct relay_peer *p)
-{
-    return p->member == RELAY_MEMBER_DEAD || p->member == RELAY_MEMBER_CRASHED;
-}
-
 void relay_fsm_on_adoption(struct relay_fsm *f, struct mono now)
 {
     hold(f, mono_add(now, HOLD_ADOPTION_NS));
     for (struct relay_peer *p = f->peers; p < f->peers + f->count; p++)
-        p->has_adopted_flows |= is_gone(p);
+        p->has_adopted_flows |= relay_judge(p, now).is_gone;
 }
 
-/* A node that has announced its shutdown has already handed off what it could. */
+/* A node that has announced its shutdown has already lost its connections. */
 void relay_fsm_on_death(struct relay_fsm *f, struct relay_peer *p, struct mono now)
 {
-    if (is_gone(p) || p->shadow_epoch == 0 || p->shuts_down)
+    if (relay_judge(p, now).is_gone || p->shadow_epoch == 0)
         return;
     p->has_adopted_flows = true;
     relay_fsm_on_adoption(f, now);
-}
-
-/* Routers stop using a node as soon as its speaker is killed, but the adoption waits for gossip.
- * A script such as k3s-killall.sh deletes the node's conntrack entries in between. We extend the
- * hold at most twice a second, because each extension is an nftables transaction. */
-void relay_fsm_on_refusal(struct relay_fsm *f, const struct relay_peer *p, struct mono at)
-{
-    if (!is_gone(p) && !p->has_left && p->gives_back && p->shadow_epoch != 0 &&
-        !mono_before(at, p->member_since) &&
-        mono_before(f->hold_until, mono_add(at, HOLD_ADOPTION_NS)))
-        hold(f, mono_add(at, HOLD_EXIT_NS));
-}
-
-/* A node that dies after its speaker has shut down will return without its connections. */
-static bool is_off(const struct relay_peer *p)
-{
-    return p->has_left && p->member == RELAY_MEMBER_DEAD;
 }
 
 void relay_fsm_on_member(struct relay_peer *p, struct mono now, enum relay_member member)
@@ -197,7 +169,7 @@ void relay_fsm_on_member(struct relay_peer *p, struct mono now, enum relay_membe
     p->member_since = now;
     p->hold_until = member == RELAY_MEMBER_LEFT ? mono_add(now, HOLD_LEFT_NS) : (struct mono){0};
     p->needs_test = true;
-    if (member == RELAY_MEMBER_ALIVE || is_off(p))
+    if (member == RELAY_MEMBER_ALIVE || relay_judge(p, now).is_off)
         p->hurry_until = mono_add(now, HOLD_PEER_NS);
 }
 
@@ -252,18 +224,6 @@ static void adopt(struct relay_fsm *f, const struct relay_echo *echoes, size_t c
     }
 }
 
-/* How long the tests of a verified peer may fail before its connections are reset. */
-static int64_t patience_ns(const struct relay_peer *p, struct mono now)
-{
-    if (is_off(p))
-        return GIVE_UP_OFF_NS;
-    if (p->node[0] == '\0' || p->is_cut_off || p->shuts_down)
-        return GIVE_UP_NS;
-    if (p->member == RELAY_MEMBER_ALIVE || p->member == RELAY_MEMBER_LEFT)
-        return GIVE_UP_ALIVE_NS;
-    return mono_sub(now, p->member_since) < DOUBT_NS ? GIVE_UP_ALIVE_NS : GIVE_UP_NS;
-}
-
 /* The nudges wait for the next table, which no longer has the peer. */
 static void give_up(struct relay_fsm *f, struct relay_peer *p)
 {
@@ -280,7 +240,7 @@ static void forget_adopted(const struct relay_fsm *f, struct relay_peer *p)
 {
     if (mono_before(f->read, f->hold_until))
         return;
-    p->has_stale_flows |= p->has_adopted_flows && is_gone(p);
+    p->has_stale_flows |= p->has_adopted_flows && relay_judge(p, f->read).is_gone;
     p->has_adopted_flows = false;
 }
 
@@ -305,7 +265,7 @@ void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay
         has_echo = relay_has_echo(echoes, count, &p->host, mono_sub(now, p->tested));
         /* The peer's MTU may still be too small, so it keeps counting as failed. */
         if (has_echo && p->is_test_small) {
-            p->silent_ns = GIVE_UP_NS;
+            p->silent_ns = RELAY_GIVE_UP_NS;
             continue;
         }
         if (has_echo) {
@@ -318,7 +278,7 @@ void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay
         }
         /* However long this process has stalled, only one test was lost. */
         p->silent_ns += elapsed_ns < RELAY_ROUND_NS ? elapsed_ns : RELAY_ROUND_NS;
-        if (p->is_verified && p->silent_ns >= patience_ns(p, now))
+        if (p->is_verified && p->silent_ns >= relay_judge(p, now).patience_ns)
             give_up(f, p);
         if (p->silent_ns >= FORGET_NS)
             remove_peer(f, i);
@@ -327,7 +287,7 @@ void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay
 
 bool relay_peer_has_failed(const struct relay_peer *p)
 {
-    return p->silent_ns >= GIVE_UP_NS;
+    return p->silent_ns >= RELAY_GIVE_UP_NS;
 }
 
 bool relay_peer_takes_new(const struct relay_fsm *f, const struct relay_peer *p)
@@ -336,28 +296,10 @@ bool relay_peer_takes_new(const struct relay_fsm *f, const struct relay_peer *p)
            (f->has_gossip || !relay_peer_has_failed(p));
 }
 
-bool relay_peer_is_settled(const struct relay_peer *p, struct mono now)
-{
-    return p->member == RELAY_MEMBER_ALIVE && p->is_verified && p->silent_ns < SUSPECT_NS &&
-           !p->is_cut_off && !p->shuts_down && !p->has_lost_entries &&
-           !mono_before(p->passed, p->member_since) && mono_sub(now, p->member_since) >= SETTLED_NS;
-}
-
-bool relay_peer_only_seems_dead(const struct relay_peer *p)
-{
-    return p->member == RELAY_MEMBER_DEAD && p->silent_ns < SUSPECT_NS &&
-           !mono_before(p->passed, p->member_since);
-}
-
-static bool is_suspect(const struct relay_peer *p)
-{
-    return p->is_verified && p->silent_ns >= SUSPECT_NS;
-}
-
 static bool has_suspect(const struct relay_fsm *f)
 {
     for (size_t i = 0; i < f->count; i++) {
-        if (is_suspect(&f->peers[i]))
+        if (relay_judge(&f->peers[i], f->read).is_suspect)
             return true;
     }
     return false;
@@ -366,7 +308,8 @@ static bool has_suspect(const struct relay_fsm *f)
 static bool hears_a_peer(const struct relay_fsm *f)
 {
     for (const struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
-        if (p->is_verified && !is_suspect(p) && mono_sub(f->read, p->passed) <= RECENT_NS)
+        if (p->is_verified && !relay_judge(p, f->read).is_suspect &&
+            mono_sub(f->read, p->passed) <= RECENT_NS)
             return true;
     }
     return false;
@@ -385,7 +328,7 @@ static void judge_contact(struct relay_fsm *f, bool has_arrivals)
     for (size_t i = 0; f->contact == RELAY_HEARS_NOTHING && i < f->count; i++) {
         struct relay_peer *p = &f->peers[i];
 
-        if (!is_suspect(p))
+        if (!relay_judge(p, f->read).is_suspect)
             continue;
         if (p->silent_ns > RELAY_ROUND_NS)
             p->silent_ns = RELAY_ROUND_NS;
@@ -425,7 +368,7 @@ void relay_fsm_on_traffic(struct relay_fsm *f, struct relay_traffic traffic)
 
 static bool is_hurried(const struct relay_peer *p, struct mono now)
 {
-    return (!p->is_verified || is_off(p)) && mono_before(now, p->hurry_until);
+    return (!p->is_verified || relay_judge(p, now).is_off) && mono_before(now, p->hurry_until);
 }
 
 static bool is_healthy(const struct relay_peer *p, struct mono now)
@@ -464,7 +407,7 @@ static const struct relay_peer *routine_peer(const struct relay_fsm *f, struct m
     return oldest != NULL && mono_sub(now, oldest->tested) >= interval_ns ? oldest : NULL;
 }
 
-/* A full queue can drop every large test for longer than GIVE_UP_ALIVE_NS. */
+/* A full queue can drop every large test for longer than we wait for a peer. */
 static bool needs_small_test(const struct relay_fsm *f, const struct relay_peer *p)
 {
     return f->balances && p->is_verified && p->silent_ns >= SMALL_TEST_NS;
@@ -551,68 +494,31 @@ bool relay_fsm_is_calm(const struct relay_fsm *f, struct mono now)
 
 /* --- what the rules get --- */
 
-/* A drained node that falls silent was probably switched off, and has handed its connections to
- * other nodes. So nothing waits for its return. */
-enum rank { ASKED_FIRST, ASKED_LAST, NOT_AWAITED, NOT_ASKED };
-
-static enum rank rank_of(const struct relay_peer *p)
-{
-    if (!p->is_verified)
-        return NOT_ASKED;
-    if (p->member != RELAY_MEMBER_DEAD && !is_suspect(p))
-        return p->shuts_down || is_gone(p) ? ASKED_LAST : ASKED_FIRST;
-    return p->drain != RELAY_IN_SERVICE ? NOT_AWAITED : ASKED_LAST;
-}
-
-/* A UDP client gets no error from a node that answers our tests but cannot reach the Pod. So flows
- * wait only briefly for a node that is dead or shuts down, and not for one that keeps failing. */
-static bool keeps_udp(const struct relay_peer *p, struct mono now)
-{
-    const bool flaps = mono_is_set(p->revived) && mono_sub(now, p->revived) < FLAP_NS;
-
-    return p->drain != RELAY_DRAINED_BY_FORCE &&
-           ((p->member != RELAY_MEMBER_DEAD && !p->shuts_down) ||
-            (!flaps && mono_sub(now, p->member_since) < UDP_WAIT_NS));
-}
-
-/* Packets must not follow the flows that were learned at it. A crashed peer still serves its own
- * Pods, so that holds only until the adopted flows are forgotten. */
-static bool is_lost(const struct relay_peer *p)
-{
-    if (p->member == RELAY_MEMBER_CRASHED)
-        return p->has_adopted_flows || p->has_stale_flows;
-    return p->shadow_epoch != 0 && p->member == RELAY_MEMBER_DEAD && !relay_peer_only_seems_dead(p);
-}
-
-static void append_peer(struct relay_order *order, const struct relay_peer *p, struct mono now)
+static void append(struct relay_order *order, const struct relay_peer *p, struct relay_verdict v)
 {
     order->takes_udp[order->count] = p->takes_udp;
-    order->keeps_udp[order->count] = keeps_udp(p, now);
-    order->is_lost[order->count] = is_lost(p);
+    order->keeps_udp[order->count] = v.keeps_udp;
+    order->is_lost[order->count] = v.is_lost;
+    order->shares_closes[order->count] = p->shares_closes;
     order->hosts[order->count++] = p->host;
+    order->responsive += v.rank <= RELAY_ASKED_FIRST;
+    order->awaited += v.rank <= RELAY_ASKED_LAST;
+    order->asked += v.rank <= RELAY_NOT_AWAITED;
 }
 
-/* A peer that has sent no hello since our start may have crashed before that. */
-static void append(struct relay_order *order, const struct relay_fsm *f, enum rank rank)
-{
-    for (int is_unnamed = 0; is_unnamed <= 1; is_unnamed++) {
-        for (const struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
-            if (rank_of(p) == rank && (p->node[0] == '\0') == is_unnamed)
-                append_peer(order, p, f->read);
-        }
-    }
-}
-
+/* A peer that has sent no hello since our start may have shut down, so it is the last of its rank.
+ */
 void relay_fsm_order(const struct relay_fsm *f, struct relay_order *ret)
 {
-    ret->count = 0;
-    append(ret, f, ASKED_FIRST);
-    ret->responsive = ret->count;
-    append(ret, f, ASKED_LAST);
-    ret->awaited = ret->count;
-    append(ret, f, NOT_AWAITED);
-    ret->asked = ret->count;
-    append(ret, f, NOT_ASKED);
+    ret->count = ret->responsive = ret->awaited = ret->asked = 0;
+    for (unsigned place = 0; ret->count < f->count; place++) {
+        for (const struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
+            const struct relay_verdict v = relay_judge(p, f->read);
+
+            if (2 * v.rank + (p->node[0] == '\0') == place)
+                append(ret, p, v);
+        }
+    }
 }
 
 bool relay_order_eq(const struct relay_order *a, const struct relay_order *b)
@@ -622,7 +528,8 @@ bool relay_order_eq(const struct relay_order *a, const struct relay_order *b)
 
     for (size_t i = 0; is_same && i < a->count; i++)
         is_same = relay_host_eq(&a->hosts[i], &b->hosts[i]) && a->takes_udp[i] == b->takes_udp[i] &&
-                  a->keeps_udp[i] == b->keeps_udp[i] && a->is_lost[i] == b->is_lost[i];
+                  a->keeps_udp[i] == b->keeps_udp[i] && a->is_lost[i] == b->is_lost[i] &&
+                  a->shares_closes[i] == b->shares_closes[i];
     return is_same;
 }
 

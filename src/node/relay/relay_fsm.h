@@ -17,14 +17,14 @@
 #include "relay/relay_wire.h"
 
 #define RELAY_ROUND_NS NS_PER_SEC
-#define RELAY_CALM_ROUND_NS (2 * NS_PER_SEC) /* must be below NEWS_MS of relay_table.c */
-#define RELAY_FAST_ROUND_NS (50 * NS_PER_MS) /* while a peer comes or goes */
+#define RELAY_CALM_ROUND_NS (2 * NS_PER_SEC)      /* must be below NEWS_MS of relay_table.c */
+#define RELAY_FAST_ROUND_NS (50 * NS_PER_MS)      /* while a peer comes or goes */
+#define RELAY_GIVE_UP_NS (7 * RELAY_ROUND_NS / 2) /* four tests have failed */
 
 /* What the membership knows. It notices a failure before the tests do. */
 enum relay_member {
     RELAY_MEMBER_ALIVE,
-    RELAY_MEMBER_NO_SPEAKER, /* it stalls, or no connections are adopted from it */
-    RELAY_MEMBER_CRASHED,    /* its speaker is lost without a farewell, but its kernel answers */
+    RELAY_MEMBER_NO_SPEAKER, /* it stalls or has crashed, but its kernel answers */
     RELAY_MEMBER_LEFT,       /* its speaker has shut down gracefully */
     RELAY_MEMBER_DEAD,
 };
@@ -35,9 +35,9 @@ struct relay_peer {
     struct relay_host host;
     char node[RELAY_NAME_SIZE]; /* "": no hello since our start, or our new address */
     bool is_verified;
-    bool is_blocked, takes_udp, hears_leaving, shuts_down, gives_back; /* relay_hello */
-    uint32_t shadow_epoch;                                             /* relay_hello */
-    bool has_lost_entries;                                             /* relay_hello */
+    bool is_blocked, takes_udp, hears_leaving, shuts_down, shares_closes; /* relay_hello */
+    uint32_t shadow_epoch;                                                /* relay_hello */
+    bool has_lost_entries;                                                /* relay_hello */
     bool is_cut_off;        /* its speaker reports that it has lost this link */
     bool has_left;          /* RELAY_MEMBER_LEFT, and not alive since */
     bool has_stale_flows;   /* RELAY_FORGET is due */
@@ -86,10 +86,8 @@ struct relay_fsm {
 /* Returns whether the rules must change. */
 bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay_hello *h);
 void relay_fsm_on_member(struct relay_peer *p, struct mono now, enum relay_member member);
-/* Call it before relay_fsm_on_member reports the death or the crash of the peer. */
+/* Call it before relay_fsm_on_member reports the death of the peer. */
 void relay_fsm_on_death(struct relay_fsm *f, struct relay_peer *p, struct mono now);
-/* The peer's kernel has refused a connection to its speaker at that time. */
-void relay_fsm_on_refusal(struct relay_fsm *f, const struct relay_peer *p, struct mono at);
 void relay_fsm_on_adoption(struct relay_fsm *f, struct mono now); /* by this node or a peer */
 /* Our own interface has changed: all peers must be tested and greeted again. */
 void relay_fsm_on_link(struct relay_fsm *f);
@@ -111,9 +109,6 @@ bool relay_fsm_is_calm(const struct relay_fsm *f, struct mono now);
 
 struct relay_peer *relay_fsm_find(struct relay_fsm *f, const char *node); /* or NULL */
 bool relay_peer_has_failed(const struct relay_peer *p);                   /* several tests */
-/* Whether it has been back for long enough that the other nodes have tested it too. */
-bool relay_peer_is_settled(const struct relay_peer *p, struct mono now);
-bool relay_peer_only_seems_dead(const struct relay_peer *p); /* relay_is_answering */
 /* Whether a verified peer should get new connections. A full link loses most tests, so they do not
  * count if the gossip uses this link. Otherwise, a few may fail. */
 bool relay_peer_takes_new(const struct relay_fsm *f, const struct relay_peer *p);

@@ -38,7 +38,7 @@ static void send_hello(const struct relay_members *m, const struct relay_link *l
                                 .shuts_down = m->is_leaving,
                                 .has_lost_entries = m->has_lost_entries,
                                 .adopts = m->adopts,
-                                .gives_back = true,
+                                .shares_closes = true,
                                 .shadow_epoch = m->shadow_epoch,
                                 .host = l->self};
     uint8_t bytes[RELAY_HELLO_MAX];
@@ -66,14 +66,17 @@ bool relay_members_on_hello(struct relay_members *m, struct mono now, const stru
     return is_new;
 }
 
-void relay_members_tell_shutdown(const struct relay_members *m)
+void relay_members_tell_shutdown(const struct relay_members *m, bool is_last)
 {
+    struct relay_members told = *m;
+
+    told.adopts = !is_last; /* only the last hello shortens the hold */
     for (size_t i = 0; i < SHUTDOWN_HELLOS * m->links->count; i++) {
         const struct relay_link *l = m->links->items[i % m->links->count];
 
         for (const struct relay_peer *p = l->fsm.peers; p < l->fsm.peers + l->fsm.count; p++) {
-            if (p->hears_leaving && l->self.ip.family != IP_NONE)
-                send_hello(m, l, p->node, false);
+            if ((is_last ? p->hears_leaving : p->shares_closes) && l->self.ip.family != IP_NONE)
+                send_hello(&told, l, p->node, false);
         }
     }
 }
@@ -220,11 +223,8 @@ static enum relay_member state_of(const struct membership *m, const struct known
         return membership_is_alive(m, p->node) ? RELAY_MEMBER_ALIVE : RELAY_MEMBER_DEAD;
     if (n->health.state != PEER_SPEAKER_DOWN)
         return n->health.state == PEER_DEAD ? RELAY_MEMBER_DEAD : RELAY_MEMBER_ALIVE;
-    if (p->has_left || relay_member_has_left(m, p->node))
-        return RELAY_MEMBER_LEFT;
-    return n->health.speaker > SPEAKER_LEFT && p->gives_back && p->shadow_epoch != 0
-               ? RELAY_MEMBER_CRASHED
-               : RELAY_MEMBER_NO_SPEAKER;
+    return p->has_left || relay_member_has_left(m, p->node) ? RELAY_MEMBER_LEFT
+                                                            : RELAY_MEMBER_NO_SPEAKER;
 }
 
 static bool is_cut_off(const struct membership *m, const struct relay_peer *p)
@@ -250,10 +250,8 @@ static void update_peers(const struct relay_options *o, struct relay_fsm *f, str
 
         if (p->node[0] == '\0')
             continue;
-        if (n != NULL && mono_is_set(n->refused))
-            relay_fsm_on_refusal(f, p, n->refused);
         member = state_of(o->membership, n, p);
-        if (member == RELAY_MEMBER_DEAD || member == RELAY_MEMBER_CRASHED)
+        if (member == RELAY_MEMBER_DEAD)
             relay_fsm_on_death(f, p, now);
         relay_fsm_on_member(p, now, member);
         if (relay_peer_is_abandoned(p, now))

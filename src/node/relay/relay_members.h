@@ -35,8 +35,9 @@ void relay_members_hurry(struct relay_members *m, struct mono now);
 /* Returns whether a peer should be tested now. */
 bool relay_members_on_hello(struct relay_members *m, struct mono now, const struct relay_hello *h);
 
-/* Tells all peers that this node is about to be switched off. */
-void relay_members_tell_shutdown(const struct relay_members *m);
+/* Tells all peers that this node is about to be switched off. Those of earlier releases act
+ * on that only once, so they get only the last such hello. */
+void relay_members_tell_shutdown(const struct relay_members *m, bool is_last);
 /* This node has lost conntrack entries. Its hellos say so until the peers have adopted
  * its connections. It then claims those that it still has. */
 void relay_members_tell_loss(struct relay_members *m, struct mono now);

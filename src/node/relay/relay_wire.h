@@ -5,26 +5,27 @@
  * A hello is a gossip user message. It tells a speaker where the sender is on one link:
  *
  *     "SLBF" | flags 1: 1 wants a reply, 2 is blocked, 4 takes UDP, 8 hears leaving speakers,
- *     16 shuts down, 32 adopts, 64 gives back, 128 has lost entries | family 1 (4 or 6) |
+ *     16 shuts down, 32 adopts, 64 unused, 128 has lost entries | family 1 (4 or 6) |
  *     address 4 or 16 | MAC address 6 | length of the node's name 1 | name |
- *     epoch of its shadows 4, which earlier releases omit
+ *     epoch of its shadows 4 | more flags 1: 1 shares closes
  *
- * Unknown flags and further bytes are ignored.
+ * Unknown flags and further bytes are ignored, and the last two fields may be missing. The flag 64
+ * must stay clear: with it, speakers of 1a29b0bf would adopt connections after a mere crash.
  */
 #pragma once
 
 #include "requests/relay_table_wire.h"
 
-enum { RELAY_NAME_SIZE = 256, RELAY_HELLO_MAX = 32 + RELAY_NAME_SIZE };
+enum { RELAY_NAME_SIZE = 256, RELAY_HELLO_MAX = 33 + RELAY_NAME_SIZE };
 
 struct relay_hello {
     bool wants_reply;
     bool is_blocked;       /* clients also arrive on a link where the sender has no address */
     bool takes_udp;        /* it learns the UDP flows of its peers */
     bool hears_leaving;    /* it takes connections from a speaker that has left the gossip */
-    bool shuts_down;       /* its node does, and the hand-off has ended */
-    bool adopts;           /* it is adopting the connections of a dead node */
-    bool gives_back;       /* it knows that a crash causes an adoption, and can undo one */
+    bool shuts_down;       /* its node does, so its connections must be adopted */
+    bool adopts;           /* it does; with `shuts_down`, it waits for the others to */
+    bool shares_closes;    /* it understands FINs in shadows, HANDOFF_CLOSED, and copied SYNs */
     bool has_lost_entries; /* its connections must be adopted, although it runs */
     uint32_t shadow_epoch; /* shadows_epoch; 0: it neither sends nor keeps shadows */
     struct relay_host host;

@@ -9,16 +9,54 @@
 enum {
     WINDOW = 256, /* connections under way. Their messages fit into a socket's default buffer. */
     TRIES = 8,    /* lookups, until a failed connection waits for the next pass */
+    CLAIM_TRIES = 30, /* the same for a claim, which can take 10 s */
 };
 
-/* A record's `since` is the time of its SYN, and `at` that of its last lookup or message. */
+/* What a record waits for, in any state. */
 enum queue {
     NEW = SHADOW_RESTING + 1,
     OLD, /* like NEW, but those must not wait for these */
     LOOKING,
     SENT,
     FAILED,
-    ADOPTED, /* our entry must be deleted */
+};
+
+enum state {
+    RELEASING, /* our entry must be deleted */
+    CLAIMING,  /* the Pod's node has adopted the connection */
+    ASKING,    /* it has no confirmed shadow */
+    PROTECTED,
+};
+
+static const enum handoff_step steps[SHADOW_ENTRY_STATES] = {[RELEASING] = SHADOW_RELEASE,
+                                                             [CLAIMING] = SHADOW_LOOSEN,
+                                                             [ASKING] = SHADOW_LOOK_UP,
+                                                             [PROTECTED] = SHADOW_REFRESH};
+
+enum input { REFUSED, NOT_YET, TOKEN, KEPT, ADOPTED, RETURNED, CLOSED, INPUTS };
+
+/* Any other reply, an error and a timeout are all REFUSED. */
+static const enum input inputs[HANDOFF_RESULTS] = {
+    [HANDOFF_NO_PEER] = NOT_YET, [HANDOFF_UNCONFIRMED] = TOKEN, [HANDOFF_OK] = KEPT,
+    [HANDOFF_KNOWN] = ADOPTED,   [HANDOFF_RETURNED] = RETURNED, [HANDOFF_RETURNED_IDLE] = RETURNED,
+    [HANDOFF_CLOSED] = CLOSED};
+
+/* The next state, and when its step runs. ADOPTED in reply to a claim comes from a node that cannot
+ * give the connection back. A record that is RELEASING sends nothing, so it can only fail. */
+enum { NOW = NEW, SOON = FAILED, LATER = SHADOW_RESTING };
+static const struct transition {
+    uint8_t state, queue;
+} transitions[INPUTS][SHADOW_ENTRY_STATES] = {
+    /* clang-format off */
+    /*             RELEASING       CLAIMING          ASKING              PROTECTED */
+    [REFUSED]  = {{ASKING, SOON}, {ASKING, SOON},   {ASKING, SOON},     {ASKING, SOON}},
+    [NOT_YET]  = {{ASKING, SOON}, {CLAIMING, SOON}, {ASKING, SOON},     {ASKING, SOON}},
+    [TOKEN]    = {{ASKING, SOON}, {CLAIMING, NOW},  {ASKING, NOW},      {ASKING, NOW}},
+    [KEPT]     = {{ASKING, SOON}, {PROTECTED, NOW}, {PROTECTED, LATER}, {PROTECTED, LATER}},
+    [ADOPTED]  = {{ASKING, SOON}, {RELEASING, NOW}, {CLAIMING, NOW},    {CLAIMING, NOW}},
+    [RETURNED] = {{ASKING, SOON}, {PROTECTED, NOW}, {PROTECTED, NOW},   {PROTECTED, LATER}},
+    [CLOSED]   = {{ASKING, SOON}, {RELEASING, NOW}, {RELEASING, NOW},   {RELEASING, NOW}},
+    /* clang-format on */
 };
 
 void shadow_entry_init(struct shadow_entry *e, struct shadow_entry_hooks hooks, uint32_t random)
@@ -30,6 +68,8 @@ void shadow_entry_init(struct shadow_entry *e, struct shadow_entry_hooks hooks, 
 void shadow_entry_done(struct shadow_entry *e)
 {
     shadow_table_done(&e->table);
+    for (size_t i = 0; i < SHADOW_ENTRY_STATES; i++)
+        shadow_work_done(&e->due[i]);
 }
 
 /* Our attempts are even, and tokens are odd. */
@@ -37,6 +77,7 @@ static void start_over(struct shadow_entry *e, struct shadow *s, struct handoff_
 {
     f->attempt = e->attempt += 2;
     f->result = HANDOFF_UNCONFIRMED;
+    s->state = ASKING;
     s->tries = 0;
     shadow_set_flow(&e->table, s, f);
 }
@@ -46,12 +87,12 @@ bool shadow_entry_on_opened(struct shadow_entry *e, const struct handoff_flow *f
     struct shadow *s = shadow_find(&e->table, f);
     struct handoff_flow unknown = handoff_flow_of(f->client, f->service);
 
-    if (s != NULL && (!mono_is_set(syn) || mono_sub(syn, s->since) < SAME_SYN_NS))
+    if (s != NULL && (!mono_is_set(syn) || mono_sub(syn, s->syn_at) < SAME_SYN_NS))
         return true;
     s = s != NULL ? s : shadow_add(&e->table, f);
     if (s == NULL)
         return false;
-    s->since = syn;
+    s->syn_at = syn;
     s->peer = 0;
     start_over(e, s, &unknown);
     shadow_move(&e->table, s, mono_is_set(syn) ? NEW : OLD);
@@ -69,9 +110,29 @@ void shadow_entry_on_peer(struct shadow_entry *e, uint64_t peer)
         f = shadow_flow(s);
         if (s->peer == 0 && f.result != HANDOFF_NO_ENDPOINT) /* the peer may have that Pod */
             continue;
+        f.fins = 0; /* a lookup that is under way may tag the next connection */
         start_over(e, s, &f);
         shadow_move(&e->table, s, s->queue == NEW ? NEW : OLD);
     }
+}
+
+/* The Pod's node may not know a new Pod or IP yet, and messages get lost. */
+static bool may_pass(enum handoff_result r)
+{
+    return r == HANDOFF_NO_ENDPOINT || r == HANDOFF_NO_ANSWER || r == HANDOFF_NO_PEER ||
+           r == HANDOFF_UNTRACKED || r == HANDOFF_KERNEL;
+}
+
+enum handoff_result shadow_entry_hurry(struct shadow_entry *e, const struct handoff_flow *f)
+{
+    struct shadow *s;
+
+    if (!shadow_entry_on_opened(e, f, (struct mono){0}))
+        return HANDOFF_FULL;
+    s = shadow_find(&e->table, f);
+    if (s->queue == SHADOW_RESTING || s->queue == FAILED)
+        shadow_move(&e->table, s, OLD);
+    return may_pass(shadow_flow(s).result) ? HANDOFF_UNCONFIRMED : shadow_flow(s).result;
 }
 
 bool shadow_entry_uses_source(const struct shadow_entry *e, struct ip ip)
@@ -83,72 +144,57 @@ bool shadow_entry_uses_source(const struct shadow_entry *e, struct ip ip)
     return false;
 }
 
-/* The record is looked up at once. The new result tells the kernel what to do with the entry. */
-static void go_on(struct shadow_entry *e, struct shadow *s, struct handoff_flow f, uint32_t attempt,
-                  enum handoff_result result)
+static void advance(struct shadow_entry *e, struct mono now, struct shadow *s,
+                    struct handoff_flow f, enum handoff_result result)
 {
-    f.attempt = attempt;
-    f.result = result;
-    shadow_set_flow(&e->table, s, &f);
-    shadow_move(&e->table, s, NEW);
-}
+    struct transition next = transitions[inputs[result]][s->state];
 
-/* The Pod's node may not know a new Pod or IP yet, and messages get lost. After HANDOFF_KNOWN, it
- * waits until we have been back for a while. */
-static void settle(struct shadow_entry *e, struct mono now, struct shadow *s, struct handoff_flow f,
-                   enum handoff_result result)
-{
-    const bool may_pass = result == HANDOFF_NO_ENDPOINT || result == HANDOFF_NO_ANSWER ||
-                          result == HANDOFF_NO_PEER || result == HANDOFF_UNTRACKED ||
-                          result == HANDOFF_KERNEL || result == HANDOFF_KNOWN;
-
-    f.result = result;
-    shadow_set_flow(&e->table, s, &f);
-    s->at = now;
-    if (result == HANDOFF_OK)
+    if (next.state == CLAIMING && s->state != CLAIMING) /* a repeated reply is none to the claim */
+        f.attempt = e->attempt += 2;
+    if (next.state == PROTECTED)
         s->tries = 0;
-    shadow_move(&e->table, s, may_pass && s->tries < TRIES ? FAILED : SHADOW_RESTING);
+    if (next.queue == SOON)
+        s->asked_at = now;
+    if (next.queue == SOON &&
+        !(may_pass(result) && s->tries < (next.state == CLAIMING ? CLAIM_TRIES : TRIES)))
+        next.queue = LATER;
+    f.result = next.state == PROTECTED  ? s->obstacle
+               : next.state == CLAIMING ? HANDOFF_KNOWN
+                                        : result;
+    s->state = next.state;
+    shadow_set_flow(&e->table, s, &f);
+    shadow_move(&e->table, s, next.queue);
 }
 
-/* A node that cannot give the connection back repeats that it has it. */
-static void on_claim_reply(struct shadow_entry *e, struct mono now, struct shadow *s,
-                           struct handoff_flow own, enum handoff_result result)
-{
-    if (result == HANDOFF_KNOWN)
-        shadow_move(&e->table, s, mono_sub(now, s->at) < REPLY_NS ? ADOPTED : NEW);
-    else if (handoff_is_returned(result))
-        go_on(e, s, own, own.attempt, result);
-    else
-        settle(e, now, s, own, result == HANDOFF_NO_PEER ? HANDOFF_KNOWN : result);
-}
-
+/* A connection that packets could not reach on the Pod's node gets no confirmed shadow. */
 void shadow_entry_on_reply(struct shadow_entry *e, struct mono now, uint64_t peer,
                            const struct handoff_flow *f)
 {
+    const bool is_token = inputs[f->result] == TOKEN;
     struct shadow *s = shadow_find(&e->table, f);
     struct handoff_flow own;
 
     if (s == NULL || s->queue != SENT || s->peer != peer)
         return;
     own = shadow_flow(s);
-    if (!handoff_flow_is_same(&own, f))
-        return;
-    if (f->result == HANDOFF_UNCONFIRMED) {
-        if (f->attempt != own.attempt) /* otherwise it is a repetition */
-            go_on(e, s, own, f->attempt, own.result == HANDOFF_KNOWN ? own.result : f->result);
+    if (!handoff_flow_is_same(&own, f) || is_token == (f->attempt == own.attempt))
+        return; /* it is late, or repeats the token */
+    if (is_token && s->state != CLAIMING && s->obstacle != HANDOFF_OK) {
+        advance(e, now, s, own, s->obstacle);
         return;
     }
-    if (f->attempt != own.attempt)
-        return;
-    /* Linux keeps an entry that a give-back has recreated, even if its tunnel is deleted. That
-     * entry cannot reach the Pod, so this node releases the connection instead of claiming it. */
-    if (own.result == HANDOFF_KNOWN ||
-        (f->result == HANDOFF_KNOWN && !e->hooks.has_source(e->hooks.arg, own.source.ip)))
-        on_claim_reply(e, now, s, own, f->result);
-    else if (f->result == HANDOFF_KNOWN)
-        go_on(e, s, own, e->attempt += 2, HANDOFF_KNOWN);
-    else /* a late reply to a claim has the same attempt */
-        settle(e, now, s, own, handoff_is_returned(f->result) ? HANDOFF_OK : f->result);
+    own.attempt = f->attempt;
+    own.is_unused = f->is_unused;
+    own.fins = is_token ? own.fins : f->fins;
+    advance(e, now, s, own, f->result);
+}
+
+static void send_command(const struct shadow_entry *e, const struct shadow *s)
+{
+    struct handoff_flow f = shadow_flow(s);
+
+    f.result = s->state == CLAIMING ? SHADOW_CLAIM : SHADOW_KEEP;
+    e->hooks.send(e->hooks.arg, s->peer, &f);
 }
 
 struct mono shadow_entry_tick(struct shadow_entry *e, struct mono now)
@@ -156,21 +202,21 @@ struct mono shadow_entry_tick(struct shadow_entry *e, struct mono now)
     struct shadow_table *t = &e->table;
     struct shadow *s;
 
-    while ((s = shadow_first(t, FAILED)) != NULL && mono_sub(now, s->at) >= RETRY_NS)
+    while ((s = shadow_first(t, FAILED)) != NULL && mono_sub(now, s->asked_at) >= RETRY_NS)
         shadow_move(t, s, OLD);
     if (mono_before(now, e->repeat_at))
         return t->lengths[SENT] + t->lengths[FAILED] > 0 ? e->repeat_at : (struct mono){0};
     e->repeat_at = mono_add(now, REPEAT_NS / 2);
     for (size_t left = t->lengths[SENT]; left > 0; left--) {
-        struct handoff_flow f;
-
         s = shadow_first(t, SENT);
-        f = shadow_flow(s);
         shadow_move(t, s, SENT);
-        if (mono_sub(now, s->at) >= REPLY_NS)
-            settle(e, now, s, f, HANDOFF_NO_ANSWER);
-        else if (mono_sub(now, s->at) >= REPEAT_NS)
-            e->hooks.send(e->hooks.arg, s->peer, &f);
+        if (mono_sub(now, s->asked_at) >= REPLY_NS && e->is_leaving &&
+            shadow_flow(s).result <= HANDOFF_KNOWN)
+            shadow_move(t, s, SHADOW_RESTING); /* a late reply is no reason for a hand-off */
+        else if (mono_sub(now, s->asked_at) >= REPLY_NS)
+            advance(e, now, s, shadow_flow(s), HANDOFF_NO_ANSWER);
+        else if (mono_sub(now, s->asked_at) >= REPEAT_NS)
+            send_command(e, s);
     }
     return t->lengths[SENT] + t->lengths[FAILED] > 0 ? e->repeat_at : (struct mono){0};
 }
@@ -190,48 +236,55 @@ static struct shadow *next_to_look_up(struct shadow_entry *e, struct mono now)
 
 void shadow_entry_next(struct shadow_entry *e, struct mono now, struct shadow_work *ret)
 {
-    const bool releases = e->table.lengths[ADOPTED] > 0;
     struct shadow *s;
 
-    ret->step = releases ? HANDOFF_RELEASE : SHADOW_LOOK_UP;
-    while ((s = releases ? shadow_first(&e->table, ADOPTED) : next_to_look_up(e, now)) != NULL) {
+    if (shadow_work_take(e->due, SHADOW_ENTRY_STATES, ret))
+        return;
+    while ((s = next_to_look_up(e, now)) != NULL) {
         const struct handoff_flow f = shadow_flow(s);
+        struct shadow_work *w = &e->due[s->state];
 
-        shadow_work_add(ret, s->peer, &f);
+        /* Without a speaker, a liberal entry would capture the client's next connection. */
+        if (e->is_leaving && s->state == CLAIMING) {
+            s->state = ASKING;
+            shadow_move(&e->table, s, SHADOW_RESTING);
+            continue;
+        }
         shadow_move(&e->table, s, LOOKING);
-        if (releases)
-            ret->deadline = mono_earlier(ret->deadline, mono_add(s->at, REPLY_NS));
+        w->step = steps[s->state];
+        w->deadline = mono_earlier(w->deadline, mono_add(s->asked_at, REPLY_NS));
+        shadow_work_add(w, (struct shadow_cause){.peer = s->peer}, &f);
     }
+    (void)shadow_work_take(e->due, SHADOW_ENTRY_STATES, ret); /* the caller looks at the count */
 }
 
-/* A connection keeps its peer when its Pod leaves the EndpointSlices. */
+/* An obstacle does not stop the message, because the Pod's node may have adopted the connection. */
 static void on_lookup(struct shadow_entry *e, struct mono now, struct shadow *s,
-                      const struct handoff_flow *found)
+                      struct handoff_flow f)
 {
-    struct handoff_flow f = shadow_flow(s);
-    enum handoff_result result = found->result;
+    const struct handoff_flow before = shadow_flow(s);
+    const bool is_new = f.result == HANDOFF_UNCONFIRMED;
+    const enum handoff_result found = is_new ? HANDOFF_OK : f.result;
 
-    if (!handoff_flow_is_same(&f, found)) {
-        f = *found;
+    f.attempt = before.attempt;
+    f.result = before.result;
+    f.is_unused = before.is_unused;
+    if (is_new || !handoff_flow_is_same(&before, &f)) {
         s->peer = 0;
         start_over(e, s, &f);
     }
-    if (handoff_is_returned(f.result))
-        f.result = HANDOFF_OK;
-    if (s->tries < TRIES)
+    if (s->tries < CLAIM_TRIES)
         s->tries++;
-    if (result == HANDOFF_OK && s->peer == 0)
-        result = e->hooks.place(e->hooks.arg, &f, &s->peer);
-    if (result == HANDOFF_OK && !e->hooks.is_keeper(e->hooks.arg, s->peer))
-        result = HANDOFF_NO_PEER;
-    if (result != HANDOFF_OK) {
-        settle(e, now, s, f, result);
+    s->obstacle =
+        (uint8_t)(found == HANDOFF_OK ? e->hooks.place(e->hooks.arg, &f, &s->peer) : found);
+    if (found != HANDOFF_OK || !e->hooks.is_keeper(e->hooks.arg, s->peer)) {
+        advance(e, now, s, f, s->obstacle != HANDOFF_OK ? s->obstacle : HANDOFF_NO_PEER);
         return;
     }
-    s->at = now;
+    s->asked_at = now;
     shadow_set_flow(&e->table, s, &f);
     shadow_move(&e->table, s, SENT);
-    e->hooks.send(e->hooks.arg, s->peer, &f);
+    send_command(e, s);
 }
 
 void shadow_entry_on_kernel(struct shadow_entry *e, struct mono now, const struct shadow_work *w)
@@ -241,11 +294,11 @@ void shadow_entry_on_kernel(struct shadow_entry *e, struct mono now, const struc
 
         if (s->queue != LOOKING) /* the result may be older than the event that has moved it */
             continue;
-        if (f->result == (w->step == HANDOFF_RELEASE ? HANDOFF_OK : HANDOFF_UNTRACKED))
+        if (f->result == (s->state == RELEASING ? HANDOFF_OK : HANDOFF_UNTRACKED))
             shadow_drop(&e->table, s);
-        else if (w->step == HANDOFF_RELEASE)
-            settle(e, now, s, *f, HANDOFF_NO_ANSWER);
+        else if (s->state == RELEASING)
+            advance(e, now, s, *f, HANDOFF_NO_ANSWER);
         else
-            on_lookup(e, now, s, f);
+            on_lookup(e, now, s, *f);
     }
 }

@@ -3,8 +3,7 @@
  * The entry node's side of shadows.h. It has a record for each of its long connections, whose
  * result is HANDOFF_OK while the Pod's node has a confirmed shadow. Pure.
  *
- * Every message follows a lookup in conntrack. That lookup is what confirms a token. While the
- * result is HANDOFF_KNOWN, the lookup also makes the entry liberal, and the message is a claim.
+ * Every message follows a lookup in conntrack. That lookup is what confirms a token.
  */
 #pragma once
 
@@ -12,17 +11,20 @@
 
 /* None of them may call this module. */
 struct shadow_entry_hooks {
-    /* Sets `f->via`. With HANDOFF_OK and HANDOFF_NO_PEER, it also sets *ret_peer. */
-    enum handoff_result (*place)(void *arg, struct handoff_flow *f, uint64_t *ret_peer);
-    bool (*is_keeper)(void *arg, uint64_t peer); /* it can keep shadows now */
-    bool (*has_source)(void *arg, struct ip ip); /* this node still has that address */
+    /* Sets `f->via`. With HANDOFF_OK and HANDOFF_NO_PEER, it also sets a `*peer` that is 0. */
+    enum handoff_result (*place)(void *arg, struct handoff_flow *f, uint64_t *peer);
+    bool (*is_keeper)(void *arg, uint64_t peer); /* it hears shadows now */
     void (*send)(void *arg, uint64_t peer, const struct handoff_flow *f);
     void *arg;
 };
 
+enum { SHADOW_ENTRY_STATES = 4 };
+
 struct shadow_entry {
     struct shadow_entry_hooks hooks;
     struct shadow_table table;
+    struct shadow_work due[SHADOW_ENTRY_STATES];
+    bool is_leaving; /* so it claims nothing; the caller sets it */
     uint32_t attempt;
     struct mono repeat_at;
 };
@@ -38,6 +40,8 @@ void shadow_entry_on_peer(struct shadow_entry *e, uint64_t peer);
 void shadow_entry_on_reply(struct shadow_entry *e, struct mono now, uint64_t peer,
                            const struct handoff_flow *f);
 
+/* Asks the Pod's node again. Returns the last result, or HANDOFF_UNCONFIRMED if that may pass. */
+enum handoff_result shadow_entry_hurry(struct shadow_entry *e, const struct handoff_flow *f);
 /* Whether a connection is masqueraded to that address. */
 bool shadow_entry_uses_source(const struct shadow_entry *e, struct ip ip);
 

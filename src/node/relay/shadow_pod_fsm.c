@@ -3,8 +3,7 @@
 
 #include "base/macro.h"
 
-#define RELEASED_NS (60 * NS_PER_SEC) /* a live entry node has sent all its shadows by then */
-#define CLAIM_NS (15 * NS_PER_SEC)    /* an entry node that returns claims within about 5 s */
+#define CLAIM_NS (15 * NS_PER_SEC) /* an entry node that returns claims within about 5 s */
 #define TOKEN_NS NS_PER_SEC /* a claim is as old as its token, and no node reboots in this time */
 
 enum {
@@ -15,19 +14,101 @@ enum {
 
 enum { ORPHANED = SHADOW_RESTING + 1 }; /* a queue of `kept` */
 
+/* A source port has at most one record. From ADOPTED on, it is in the table `adopted`. */
+enum state {
+    NONE,
+    TAGGED, /* the entry node must return the token */
+    CONFIRMED,
+    ADOPTED,
+    ENDED, /* the entry node must delete its entry */
+    STATES
+};
+
+/* What the entry node is told. */
+static const enum handoff_result replies[STATES] = {HANDOFF_UNTRACKED, HANDOFF_UNCONFIRMED,
+                                                    HANDOFF_OK, HANDOFF_KNOWN, HANDOFF_CLOSED};
+
+/* The state follows what a step has found in conntrack, so a new speaker continues the work of its
+ * predecessor. Any other result leads to NONE. Only a token leads from TAGGED to CONFIRMED. */
+static const uint8_t transitions[HANDOFF_RESULTS][STATES] = {
+    /* clang-format off */
+    /*                       NONE       TAGGED     CONFIRMED  ADOPTED    ENDED */
+    [HANDOFF_UNCONFIRMED] = {TAGGED,    TAGGED,    TAGGED,    TAGGED,    TAGGED},
+    [HANDOFF_OK]          = {TAGGED,    TAGGED,    CONFIRMED, TAGGED,    TAGGED},
+    [HANDOFF_KNOWN]       = {ADOPTED,   ADOPTED,   ADOPTED,   ADOPTED,   ADOPTED},
+    [HANDOFF_CLOSED]      = {ENDED,     ENDED,     ENDED,     ENDED,     ENDED},
+    [HANDOFF_NO_BYPASS]   = {NONE,      NONE,      NONE,      ENDED,     ENDED},
+    [HANDOFF_RETURNED]    = {CONFIRMED, CONFIRMED, CONFIRMED, CONFIRMED, CONFIRMED},
+    [HANDOFF_KERNEL]      = {NONE,      TAGGED,    CONFIRMED, ADOPTED,   ENDED},
+    /* clang-format on */
+};
+
 void shadow_pod_init(struct shadow_pod *p, struct shadow_pod_hooks hooks, uint32_t random)
 {
     *p = (struct shadow_pod){.hooks = hooks, .token = random | 1, .renew_ns = SHADOW_PASS_NS};
     shadow_table_init(&p->kept, SHADOW_BY_POD);
-    shadow_table_init(&p->adopted, SHADOW_BY_CLIENT);
+    shadow_table_init(&p->adopted, SHADOW_BY_POD);
 }
 
 void shadow_pod_done(struct shadow_pod *p)
 {
     shadow_table_done(&p->kept);
     shadow_table_done(&p->adopted);
-    shadow_work_done(&p->heard);
+    for (size_t i = 0; i < ARRAY_SIZE(p->heard); i++)
+        shadow_work_done(&p->heard[i]);
+    for (size_t i = 0; i < ARRAY_SIZE(p->renewals); i++)
+        shadow_work_done(&p->renewals[i]);
 }
+
+/* --- records --- */
+
+static bool is_peer(const struct shadow_pod *p, const struct shadow *s, enum shadow_health h)
+{
+    return p->hooks.health(p->hooks.arg, s->peer) == h;
+}
+
+static bool is_orphaned(const struct shadow_pod *p, const struct shadow *s)
+{
+    return s->state == CONFIRMED && is_peer(p, s, SHADOW_PEER_DEAD);
+}
+
+/* NULL if the source port has no record, or that of another connection. */
+static struct shadow *find(const struct shadow_pod *p, uint64_t peer, const struct handoff_flow *f)
+{
+    struct shadow *s = shadow_find(&p->kept, f);
+    struct handoff_flow own;
+
+    s = s != NULL ? s : shadow_find(&p->adopted, f);
+    if (s == NULL || s->peer != peer)
+        return NULL;
+    own = shadow_flow(s);
+    return handoff_flow_is_same(&own, f) ? s : NULL;
+}
+
+/* Replaces the record of the source port. Returns NULL for NONE, and if `kept` is full. */
+static struct shadow *enter(struct shadow_pod *p, uint64_t peer, struct handoff_flow f,
+                            enum state state)
+{
+    struct shadow *s;
+
+    shadow_drop(&p->kept, shadow_find(&p->kept, &f));
+    shadow_drop(&p->adopted, shadow_find(&p->adopted, &f));
+    if (state >= ADOPTED && p->adopted.records.count == SHADOWS_MAX) /* a claim brings it back */
+        shadow_drop(&p->adopted, shadow_first(&p->adopted, SHADOW_RESTING));
+    f.attempt = p->token += 2;
+    f.result = replies[state];
+    f.fins = 0;
+    s = state == NONE ? NULL : shadow_add(state >= ADOPTED ? &p->adopted : &p->kept, &f);
+    if (s == NULL)
+        return NULL;
+    s->peer = peer;
+    s->state = (uint8_t)state;
+    if (is_orphaned(p, s))
+        shadow_move(&p->kept, s, ORPHANED);
+    return s;
+}
+
+/* --- messages --- */
 
 static void reply(const struct shadow_pod *p, uint64_t peer, struct handoff_flow f,
                   enum handoff_result result)
@@ -36,91 +117,70 @@ static void reply(const struct shadow_pod *p, uint64_t peer, struct handoff_flow
     p->hooks.send(p->hooks.arg, peer, &f);
 }
 
-static bool is_orphaned(const struct shadow_pod *p, const struct shadow *s)
+static bool has_fresh_token(const struct shadow *s, struct mono now)
 {
-    return p->hooks.health(p->hooks.arg, s->peer) == SHADOW_PEER_DEAD &&
-           shadow_flow(s).result == HANDOFF_OK;
+    return mono_is_set(s->token_at) && mono_sub(now, s->token_at) < TOKEN_NS;
 }
 
-static bool describes(const struct shadow *s, uint64_t peer, const struct handoff_flow *f)
-{
-    struct handoff_flow own;
-
-    if (s == NULL || s->peer != peer)
-        return false;
-    own = shadow_flow(s);
-    return handoff_flow_is_same(&own, f);
-}
-
-/* For SHADOW_TAG, which gives a connection back if it comes with HANDOFF_KNOWN. */
-static void pass_to_kernel(struct shadow_pod *p, uint64_t peer, struct handoff_flow f,
-                           enum handoff_result result)
-{
-    f.result = result;
-    if (p->heard.count < HEARD_MAX)
-        shadow_work_add(&p->heard, peer, &f);
-}
-
-/* The token proves that the entry node has made its entry liberal after this adoption, and that it
- * still had the entry a moment ago. `since` is when the token was made. */
-static void on_claim(struct shadow_pod *p, struct mono now, uint64_t peer,
-                     const struct handoff_flow *f)
-{
-    const struct shadow *kept = shadow_find(&p->kept, f);
-    struct shadow *s = shadow_find(&p->adopted, f);
-    struct handoff_flow own;
-
-    if (!describes(s, peer, f)) {
-        const bool is_back = describes(kept, peer, f) && shadow_flow(kept).result == HANDOFF_OK;
-
-        reply(p, peer, *f, is_back ? HANDOFF_RETURNED : HANDOFF_UNTRACKED);
-        return;
-    }
-    if (p->hooks.health(p->hooks.arg, peer) != SHADOW_PEER_ALIVE) {
-        reply(p, peer, *f, HANDOFF_NO_PEER);
-        return;
-    }
-    own = shadow_flow(s);
-    if (!mono_is_set(s->since) || mono_sub(now, s->since) >= TOKEN_NS) {
-        own.attempt = p->token += 2;
-        shadow_set_flow(&p->adopted, s, &own);
-        s->since = now;
-    }
-    if (f->attempt == own.attempt)
-        pass_to_kernel(p, peer, *f, HANDOFF_KNOWN);
-    else
-        reply(p, peer, own, HANDOFF_UNCONFIRMED);
-}
-
-/* A connection stays admitted when its Pod leaves the EndpointSlices. */
+/* In a claim, the token proves that the entry node has made its entry liberal after this adoption,
+ * and that it still had the entry a moment ago. */
 void shadow_pod_on_shadow(struct shadow_pod *p, struct mono now, uint64_t peer,
                           const struct handoff_flow *f)
 {
-    struct shadow *s = shadow_find(&p->kept, f);
-    enum handoff_result result = HANDOFF_OK;
+    const struct shadow *s = find(p, peer, f);
+    const bool has_token = s != NULL && shadow_flow(s).attempt == f->attempt;
+    struct shadow_cause cause = {peer, .is_message = true, .is_claim = f->result == SHADOW_CLAIM};
+    enum handoff_step step = SHADOW_GIVE_BACK;
 
-    if (f->result == HANDOFF_KNOWN) {
-        on_claim(p, now, peer, f);
+    if (has_token && s->state == TAGGED) {
+        (void)enter(p, peer, *f, CONFIRMED); /* it had room before */
+        reply(p, peer, *f, HANDOFF_OK);
         return;
     }
-    if (describes(s, peer, f)) {
+    if (!(cause.is_claim && has_token && has_fresh_token(s, now) &&
+          is_peer(p, s, SHADOW_PEER_ALIVE))) {
+        cause.admission = p->hooks.admit(p->hooks.arg, peer, f);
+        if (s != NULL && cause.admission == HANDOFF_NO_ENDPOINT) /* it outlasts the Pod's listing */
+            cause.admission = HANDOFF_OK;
+        step = cause.admission == HANDOFF_OK ? SHADOW_TAG : SHADOW_VERIFY;
+    }
+    _Static_assert(SHADOW_GIVE_BACK - SHADOW_VERIFY + 1 == ARRAY_SIZE(p->heard), "one for each");
+    p->heard[SHADOW_GIVE_BACK - step].step = step;
+    if (p->heard[SHADOW_GIVE_BACK - step].count < HEARD_MAX)
+        shadow_work_add(&p->heard[SHADOW_GIVE_BACK - step], cause, f);
+}
+
+static void reply_with_state(struct shadow_pod *p, struct mono now, struct shadow *s,
+                             struct handoff_flow f, bool is_claim)
+{
+    const bool is_claimed = is_claim && s->state == ADOPTED;
+
+    s->unclaimed_since = (struct mono){0};
+    if (is_claimed && !is_peer(p, s, SHADOW_PEER_ALIVE)) {
+        reply(p, s->peer, f, HANDOFF_NO_PEER);
+        return;
+    }
+    if (is_claimed && !has_fresh_token(s, now)) {
         struct handoff_flow own = shadow_flow(s);
 
-        if (own.result == HANDOFF_UNCONFIRMED && own.attempt == f->attempt) {
-            own.result = HANDOFF_OK;
-            shadow_set_flow(&p->kept, s, &own);
-            shadow_move(&p->kept, s, is_orphaned(p, s) ? ORPHANED : SHADOW_RESTING);
-            reply(p, peer, *f, HANDOFF_OK);
-            return;
-        }
-    } else if (!describes(shadow_find(&p->adopted, f), peer, f)) {
-        result = p->hooks.admit(p->hooks.arg, peer, f);
+        own.attempt = p->token += 2;
+        shadow_set_flow(&p->adopted, s, &own);
+        s->token_at = now;
     }
-    if (result != HANDOFF_OK)
-        reply(p, peer, *f, result);
-    else
-        pass_to_kernel(p, peer, *f, HANDOFF_UNCONFIRMED);
+    if (is_claimed || s->state == TAGGED)
+        f.attempt = shadow_flow(s).attempt;
+    reply(p, s->peer, f, is_claimed ? HANDOFF_UNCONFIRMED : replies[s->state]);
 }
+
+/* To a claim, HANDOFF_NO_PEER would mean that it must be repeated. */
+static enum handoff_result refusal_of(struct shadow_cause c, enum handoff_result found)
+{
+    if (c.admission != HANDOFF_OK && !c.is_claim)
+        return c.admission;
+    return found == HANDOFF_MARKED ? found : HANDOFF_UNTRACKED;
+}
+
+/* --- the kernel --- */
 
 void shadow_pod_on_death(struct shadow_pod *p)
 {
@@ -137,21 +197,28 @@ static void add_record(struct shadow_work *w, enum handoff_step step, const stru
     const struct handoff_flow f = shadow_flow(s);
 
     w->step = step;
-    shadow_work_add(w, s->peer, &f);
+    shadow_work_add(w, (struct shadow_cause){.peer = s->peer}, &f);
 }
 
-/* In an adopted record, `tries` says whether the entry node was alive at the previous renewal. */
-static void add_renewal(const struct shadow_pod *p, struct mono now, struct shadow_work *w,
-                        const struct shadow *s)
+static bool take_renewals(struct shadow_pod *p, struct mono now, struct shadow_work *ret)
 {
-    const bool is_back = s->tries > 0 && mono_sub(now, s->at) >= CLAIM_NS &&
-                         p->hooks.health(p->hooks.arg, s->peer) == SHADOW_PEER_ALIVE;
+    struct shadow *s;
 
-    add_record(w, SHADOW_RENEW, s);
-    w->flows[w->count - 1].result = is_back ? HANDOFF_KNOWN : HANDOFF_OK;
+    if (shadow_work_take(p->renewals, ARRAY_SIZE(p->renewals), ret))
+        return true;
+    for (int i = 0; i < BATCH && (s = shadow_next_in_pass(&p->adopted, now, p->renew_ns)) != NULL;
+         i++) {
+        const bool is_back = is_peer(p, s, SHADOW_PEER_ALIVE);
+        bool retires;
+
+        s->unclaimed_since = is_back ? mono_earlier(s->unclaimed_since, now) : (struct mono){0};
+        retires = is_back && mono_sub(now, s->unclaimed_since) >= CLAIM_NS;
+        add_record(&p->renewals[retires], retires ? SHADOW_RETIRE : SHADOW_RENEW, s);
+    }
+    return shadow_work_take(p->renewals, ARRAY_SIZE(p->renewals), ret);
 }
 
-/* A renewal comes before the tags, because a late one loses the connection. */
+/* A renewal comes before the messages, because a late one loses the connection. */
 void shadow_pod_next(struct shadow_pod *p, struct mono now, struct shadow_work *ret)
 {
     struct shadow *s;
@@ -161,87 +228,16 @@ void shadow_pod_next(struct shadow_pod *p, struct mono now, struct shadow_work *
         if (is_orphaned(p, s))
             add_record(ret, SHADOW_ADOPT, s);
     }
-    if (ret->count > 0)
+    if (ret->count > 0) /* these claims are older than this adoption */
+        shadow_work_done(&p->heard[0]);
+    if (ret->count > 0 || take_renewals(p, now, ret) ||
+        shadow_work_take(p->heard, ARRAY_SIZE(p->heard), ret))
         return;
-    while (ret->count < BATCH && (s = shadow_next_in_pass(&p->adopted, now, p->renew_ns)) != NULL)
-        add_renewal(p, now, ret, s);
-    if (ret->count > 0)
-        return;
-    if (p->heard.count > 0) {
-        *ret = TAKE_STRUCT(p->heard);
-        ret->step = SHADOW_TAG;
-        return;
-    }
     while (ret->count < BATCH && (s = shadow_next_in_pass(&p->kept, now, 0)) != NULL)
         add_record(ret, SHADOW_VERIFY, s);
 }
 
-static void note_adopted(struct shadow_pod *p, struct mono now, uint64_t peer,
-                         const struct handoff_flow *f)
-{
-    struct shadow *s;
-
-    shadow_drop(&p->adopted, shadow_find(&p->adopted, f));
-    s = shadow_add(&p->adopted, f);
-    if (s != NULL) {
-        s->peer = peer;
-        s->at = now;
-    }
-}
-
-/* The new entry was made from that of this client, so its shadow needs no confirmation. The entry
- * node may have died again meanwhile. */
-static void on_returned(struct shadow_pod *p, uint64_t peer, struct handoff_flow f)
-{
-    struct shadow *s;
-
-    reply(p, peer, f, f.result);
-    p->returns++;
-    shadow_drop(&p->adopted, shadow_find(&p->adopted, &f));
-    shadow_drop(&p->kept, shadow_find(&p->kept, &f));
-    f.result = HANDOFF_OK;
-    s = shadow_add(&p->kept, &f);
-    if (s == NULL)
-        return;
-    s->peer = peer;
-    if (is_orphaned(p, s))
-        shadow_move(&p->kept, s, ORPHANED);
-}
-
-/* A record stays only if its entry has had the tag all the time. */
-static void on_tagged(struct shadow_pod *p, struct mono now, uint64_t peer, struct handoff_flow f)
-{
-    struct shadow *s = shadow_find(&p->kept, &f);
-    const bool is_adopted = describes(shadow_find(&p->adopted, &f), peer, &f);
-
-    if (f.result == HANDOFF_KNOWN && !is_adopted) /* by the previous speaker, or long ago */
-        note_adopted(p, now, peer, &f);
-    if (f.result == HANDOFF_OK && describes(s, peer, &f)) {
-        const struct handoff_flow own = shadow_flow(s);
-
-        reply(p, peer, own.result == HANDOFF_OK ? f : own, own.result);
-        return;
-    }
-    if (f.result == HANDOFF_UNTRACKED && is_adopted)
-        f.result = HANDOFF_KNOWN; /* a full conntrack table has evicted the bypass */
-    shadow_drop(&p->kept, s);
-    if (f.result == HANDOFF_OK || f.result == HANDOFF_UNCONFIRMED) {
-        struct handoff_flow asked = f;
-
-        f.attempt = p->token += 2;
-        f.result = HANDOFF_UNCONFIRMED;
-        s = shadow_add(&p->kept, &f);
-        if (s == NULL) {
-            reply(p, peer, asked, HANDOFF_FULL);
-            return;
-        }
-        s->peer = peer;
-    }
-    reply(p, peer, f, f.result);
-}
-
-static void on_adopted(struct shadow_pod *p, struct mono now, uint64_t peer,
-                       const struct handoff_flow *f)
+static void on_adopted(struct shadow_pod *p, uint64_t peer, const struct handoff_flow *f)
 {
     struct shadow *s = shadow_find(&p->kept, f);
 
@@ -249,44 +245,47 @@ static void on_adopted(struct shadow_pod *p, struct mono now, uint64_t peer,
         shadow_move(&p->kept, s, ORPHANED);
         return;
     }
-    shadow_drop(&p->kept, s);
     p->failures += f->result == HANDOFF_KERNEL;
-    if (f->result != HANDOFF_OK)
-        return;
-    p->adoptions++;
-    note_adopted(p, now, peer, f);
+    p->adoptions += f->result == HANDOFF_OK;
+    (void)enter(p, peer, *f, f->result == HANDOFF_OK ? ADOPTED : NONE); /* no reply is due */
 }
 
-/* `at` is when the entry node was last known not to be alive. */
-static void on_renewed(struct shadow_pod *p, struct mono now, const struct handoff_flow *f)
+static void on_found(struct shadow_pod *p, struct mono now, enum handoff_step step,
+                     struct shadow_cause c, const struct handoff_flow *f)
 {
-    struct shadow *s = shadow_find(&p->adopted, f);
-    const bool is_alive = s != NULL && p->hooks.health(p->hooks.arg, s->peer) == SHADOW_PEER_ALIVE;
+    struct shadow *s;
+    enum state state, next;
 
-    if (s == NULL)
+    /* A shadow stays only if its entry has had the tag all the time. */
+    if (step == SHADOW_TAG && f->result != HANDOFF_OK)
+        shadow_drop(&p->kept, shadow_find(&p->kept, f));
+    s = find(p, c.peer, f);
+    state = s != NULL ? s->state : NONE;
+    next = transitions[f->result][state];
+    if ((c.admission != HANDOFF_OK && next < ADOPTED) ||
+        (step == SHADOW_RETIRE && f->result != HANDOFF_KERNEL))
+        next = NONE;
+    if (next != state || (state == CONFIRMED && !ip_eq(shadow_flow(s).via, f->via)))
+        s = enter(p, c.peer, *f, next);
+    if (step == SHADOW_GIVE_BACK && s != NULL) /* the token is spent */
+        s->token_at = (struct mono){0};
+    p->returns += f->result == HANDOFF_RETURNED;
+    if (!c.is_message)
         return;
-    s->tries = is_alive;
-    if (f->result == HANDOFF_UNTRACKED ||
-        (is_alive && mono_sub(now, s->at) >= RELEASED_NS + p->renew_ns))
-        shadow_drop(&p->adopted, s);
-    else if (!is_alive)
-        s->at = now;
+    if (f->result == HANDOFF_RETURNED || f->result == HANDOFF_KERNEL)
+        reply(p, c.peer, *f, f->result);
+    else if (s == NULL)
+        reply(p, c.peer, *f, next != NONE ? HANDOFF_FULL : refusal_of(c, f->result));
+    else
+        reply_with_state(p, now, s, *f, c.is_claim);
 }
 
 void shadow_pod_on_kernel(struct shadow_pod *p, struct mono now, const struct shadow_work *w)
 {
     for (size_t i = 0; i < w->count; i++) {
-        const struct handoff_flow *f = &w->flows[i];
-
-        if (w->step == SHADOW_TAG && handoff_is_returned(f->result))
-            on_returned(p, w->peers[i], *f);
-        else if (w->step == SHADOW_TAG)
-            on_tagged(p, now, w->peers[i], *f);
-        else if (w->step == SHADOW_ADOPT)
-            on_adopted(p, now, w->peers[i], f);
-        else if (w->step == SHADOW_RENEW)
-            on_renewed(p, now, f);
-        else if (f->result == HANDOFF_UNTRACKED)
-            shadow_drop(&p->kept, shadow_find(&p->kept, f));
+        if (w->step == SHADOW_ADOPT)
+            on_adopted(p, w->causes[i].peer, &w->flows[i]);
+        else
+            on_found(p, now, w->step, w->causes[i], &w->flows[i]);
     }
 }

@@ -8,10 +8,8 @@
  */
 #pragma once
 
+#include "relay/relay_verdict.h"
 #include "relay/shadow_table.h"
-
-/* Only a dead peer loses its connections, and only a live one gets them back. */
-enum shadow_health { SHADOW_PEER_UNSURE, SHADOW_PEER_ALIVE, SHADOW_PEER_DEAD };
 
 /* None of them may call this module. */
 struct shadow_pod_hooks {
@@ -23,9 +21,9 @@ struct shadow_pod_hooks {
 
 struct shadow_pod {
     struct shadow_pod_hooks hooks;
-    struct shadow_table kept;    /* the result is HANDOFF_OK or HANDOFF_UNCONFIRMED */
-    struct shadow_table adopted; /* until the entry node has had time to claim them */
-    struct shadow_work heard;    /* for SHADOW_TAG */
+    struct shadow_table kept;                 /* the result is HANDOFF_OK or HANDOFF_UNCONFIRMED */
+    struct shadow_table adopted;              /* until the entry node has had time to claim them */
+    struct shadow_work heard[3], renewals[2]; /* by their steps */
     uint32_t token;
     int64_t renew_ns; /* at most, between renewals of an adopted entry; the caller sets it */
     uint64_t adoptions, failures, returns; /* of connections */

@@ -37,21 +37,14 @@ static uint32_t find(const struct interfaces *all, struct host_address wanted)
     return s.found;
 }
 
-bool shadow_sources_has(const struct shadow_sources *s, struct ip ip)
-{
-    for (size_t i = 0; i < s->count; i++) {
-        if (ip_eq(s->items[i].ip, ip))
-            return true;
-    }
-    return false;
-}
-
 void shadow_sources_add(struct shadow_sources *s, const struct interfaces *all, struct ip ip)
 {
     struct host_address a = {.ip = ip};
 
-    if (shadow_sources_has(s, ip))
-        return;
+    for (size_t i = 0; i < s->count; i++) {
+        if (ip_eq(s->items[i].ip, ip))
+            return;
+    }
     a.ifindex = find(all, a);
     if (a.ifindex == 0)
         return;

@@ -16,7 +16,6 @@ struct shadow_sources {
 
 /* It ignores an address that this node does not have. */
 void shadow_sources_add(struct shadow_sources *s, const struct interfaces *all, struct ip ip);
-bool shadow_sources_has(const struct shadow_sources *s, struct ip ip);
 /* Removes one address that is gone, or whose interface was replaced. Returns false without one. */
 bool shadow_sources_take_lost(struct shadow_sources *s, const struct interfaces *all,
                               struct ip *ret);

@@ -6,7 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CHECK_NS (5 * NS_PER_MS) /* passes check 200 records per second, on average */
+#define CHECK_NS (5 * NS_PER_MS)        /* passes check 200 records per second, on average */
+#define PAUSE_MAX_NS (240 * NS_PER_SEC) /* SHADOW_REFRESH must come within five minutes */
 
 enum { PASS_ABOVE_MIN = 1024 };
 
@@ -42,7 +43,7 @@ static uint8_t encode(uint8_t ret[HANDOFF_FLOW_MAX], const struct handoff_flow *
 
 static size_t *count_of(struct shadow_table *t, const struct shadow *s)
 {
-    return &t->results[s->flow[s->len - 1]];
+    return &t->results[s->flow[s->len - 1] & HANDOFF_RESULT_MASK];
 }
 
 struct shadow *shadow_find(const struct shadow_table *t, const struct handoff_flow *f)
@@ -131,7 +132,7 @@ struct shadow *shadow_next_in_pass(struct shadow_table *t, struct mono now, int6
     struct shadow *s = shadow_first(t, SHADOW_RESTING);
 
     if (pause_ns == 0 || usual_ns < pause_ns)
-        pause_ns = usual_ns;
+        pause_ns = usual_ns < PAUSE_MAX_NS ? usual_ns : PAUSE_MAX_NS;
     if (t->pass_left == 0 && (mono_sub(now, t->pass_at) >= pause_ns || has_doubled)) {
         t->pass_left = t->lengths[SHADOW_RESTING] + 1;
         t->pass_at = now;
@@ -147,19 +148,26 @@ struct shadow *shadow_next_in_pass(struct shadow_table *t, struct mono now, int6
     return s;
 }
 
-void shadow_work_add(struct shadow_work *w, uint64_t peer, const struct handoff_flow *f)
+void shadow_work_add(struct shadow_work *w, struct shadow_cause cause, const struct handoff_flow *f)
 {
     size_t cap = w->cap;
 
-    w->peers = array_grow(w->peers, &cap, w->count + 1, sizeof(*w->peers));
+    w->causes = array_grow(w->causes, &cap, w->count + 1, sizeof(*w->causes));
     w->flows = array_grow(w->flows, &w->cap, w->count + 1, sizeof(*w->flows));
-    w->peers[w->count] = peer;
+    w->causes[w->count] = cause;
     w->flows[w->count++] = *f;
+}
+
+bool shadow_work_take(struct shadow_work *all, size_t count, struct shadow_work *ret)
+{
+    for (size_t i = 0; i < count && ret->count == 0; i++)
+        *ret = TAKE_STRUCT(all[i]);
+    return ret->count > 0;
 }
 
 void shadow_work_done(struct shadow_work *w)
 {
     free(w->flows);
-    free(w->peers);
+    free(w->causes);
     *w = (struct shadow_work){0};
 }

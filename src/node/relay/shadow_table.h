@@ -9,14 +9,26 @@
 #include "requests/handoff_wire.h"
 
 /* Each record is in one queue. The state machines give the others their meaning. */
-enum { SHADOW_RESTING, SHADOW_QUEUES = 7 };
+enum { SHADOW_RESTING, SHADOW_QUEUES = 6 };
+
+/* A message of the entry node carries one of these commands in place of a result. */
+#define SHADOW_KEEP HANDOFF_UNCONFIRMED
+#define SHADOW_CLAIM HANDOFF_KNOWN
 
 struct shadow {
     TAILQ_ENTRY(shadow) link;
     uint64_t peer;
-    struct mono since, at;
-    uint8_t queue, tries, len;
-    uint8_t flow[]; /* of handoff_flow_write, which needs a quarter of the memory */
+    union {
+        struct { /* on the entry node */
+            struct mono syn_at, asked_at;
+        };
+        struct { /* for an adopted connection; both may be unset */
+            struct mono token_at, unclaimed_since;
+        };
+    };
+    uint8_t state, queue, tries, len;
+    uint8_t obstacle; /* enum handoff_result: why packets would not reach it on the Pod's node */
+    uint8_t flow[];   /* of handoff_flow_write, which needs a quarter of the memory */
 };
 
 /* A key is either the client with the Service, or the Pod with the source. */
@@ -49,17 +61,28 @@ struct shadow *shadow_first(const struct shadow_table *t, uint8_t queue);  /* or
 
 #define SHADOW_PASS_NS (15 * NS_PER_SEC)
 /* The next record of the pass, or NULL. The pause between passes grows with the table, up to
- * `pause_ns`. With 0, it has no limit, and a pass also begins when the table has doubled. */
+ * `pause_ns`. With 0, the limit is four minutes, and a pass also begins when the table has doubled.
+ */
 struct shadow *shadow_next_in_pass(struct shadow_table *t, struct mono now, int64_t pause_ns);
+
+/* Why a flow is in a request. All but the first member are about a message that awaits a reply. */
+struct shadow_cause {
+    uint64_t peer;
+    bool is_message, is_claim;
+    enum handoff_result admission;
+};
 
 /* A request to the kernel. Start with zeros. */
 struct shadow_work {
     enum handoff_step step;
-    struct handoff_flow *flows; /* the kernel changes them */
-    uint64_t *peers;            /* of each flow */
+    struct handoff_flow *flows;  /* the kernel changes them */
+    struct shadow_cause *causes; /* of each flow */
     size_t count, cap;
     struct mono deadline;
 };
 
-void shadow_work_add(struct shadow_work *w, uint64_t peer, const struct handoff_flow *f);
+void shadow_work_add(struct shadow_work *w, struct shadow_cause cause,
+                     const struct handoff_flow *f);
+/* Moves the first request with flows to the empty `ret`, and returns whether there was one. */
+bool shadow_work_take(struct shadow_work *all, size_t count, struct shadow_work *ret);
 void shadow_work_done(struct shadow_work *w);

@@ -71,13 +71,29 @@ struct shadows {
     struct log_limit warnings;
 };
 
-/* A speaker that has left the gossip takes all others for dead. */
 static bool is_on(const struct shadows *s)
 {
-    return s != NULL && s->obstacle == HANDOFF_OK && !s->members->is_leaving;
+    return s != NULL && s->obstacle == HANDOFF_OK;
+}
+
+/* A speaker that has left the gossip takes all others for dead, so it is only an entry node. */
+static bool judges(const struct shadows *s)
+{
+    return is_on(s) && !s->members->is_leaving;
 }
 
 /* --- hooks --- */
+
+/* An entry node of an earlier release deletes its entry if a claim gets HANDOFF_KNOWN. */
+static void send_to(struct shadows *s, uint64_t peer, enum handoff_kind kind, struct handoff_flow f)
+{
+    if (!shadow_peers_get(&s->peers, peer).shares_closes) {
+        f.fins = 0;
+        f.is_unused = false;
+        f.result = f.result == HANDOFF_CLOSED ? HANDOFF_KNOWN : f.result;
+    }
+    handoff_post_send(&s->post, peer, kind, &f);
+}
 
 /* The peers answer this as in a hand-off. */
 static void seek(struct shadows *s, const struct handoff_flow *f)
@@ -85,18 +101,21 @@ static void seek(struct shadows *s, const struct handoff_flow *f)
     const char *peers[RELAY_PEERS_MAX];
 
     for (size_t i = handoff_checks_peers(&s->checks, peers); i-- > 0;)
-        handoff_post_send(&s->post, handoff_id_of(peers[i]), HANDOFF_SEEK, f);
+        send_to(s, handoff_id_of(peers[i]), HANDOFF_SEEK, *f);
 }
 
-static enum handoff_result place(void *arg, struct handoff_flow *f, uint64_t *ret_peer)
+/* A connection keeps its peer when its Pod leaves the EndpointSlices. */
+static enum handoff_result place(void *arg, struct handoff_flow *f, uint64_t *peer)
 {
     struct shadows *s = arg;
-    const char *node = NULL;
+    const struct known_node *known =
+        *peer != 0 ? handoff_node_with(s->checks.options->membership, *peer) : NULL;
+    const char *node = known != NULL ? known->name : NULL;
     const enum handoff_result result = handoff_checks_shadow(&s->checks, f, &node);
 
     s->checked = mono_now();
     if (result == HANDOFF_OK || result == HANDOFF_NO_PEER)
-        *ret_peer = handoff_id_of(node);
+        *peer = handoff_id_of(node);
     if (result == HANDOFF_NO_ENDPOINT && handoff_checks_should_seek(&s->checks, f->pod.ip))
         seek(s, f);
     return result;
@@ -115,21 +134,14 @@ static bool is_keeper(void *arg, uint64_t peer)
 {
     const struct shadows *s = arg;
 
-    return shadow_peers_is_keeper(&s->peers, peer);
-}
-
-static bool has_source(void *arg, struct ip ip)
-{
-    const struct shadows *s = arg;
-
-    return shadow_sources_has(&s->sources, ip);
+    return shadow_peers_get(&s->peers, peer).version != 0;
 }
 
 static enum shadow_health health(void *arg, uint64_t peer)
 {
     const struct shadows *s = arg;
 
-    return shadow_peers_health(&s->peers, peer);
+    return shadow_peers_get(&s->peers, peer).health;
 }
 
 static void send_shadow(void *arg, uint64_t peer, const struct handoff_flow *f)
@@ -137,14 +149,12 @@ static void send_shadow(void *arg, uint64_t peer, const struct handoff_flow *f)
     struct shadows *s = arg;
 
     shadow_sources_add(&s->sources, s->checks.options->interfaces, f->source.ip);
-    handoff_post_send(&s->post, peer, HANDOFF_SHADOW, f);
+    send_to(s, peer, HANDOFF_SHADOW, *f);
 }
 
 static void send_reply(void *arg, uint64_t peer, const struct handoff_flow *f)
 {
-    struct shadows *s = arg;
-
-    handoff_post_send(&s->post, peer, HANDOFF_SHADOWED, f);
+    send_to(arg, peer, HANDOFF_SHADOWED, *f);
 }
 
 /* --- the rules process --- */
@@ -164,22 +174,21 @@ static void ask_for(struct shadows *s, const struct shadow_work *w, rules_reply_
             fn);
 }
 
-static void read_results(struct shadows *s, struct shadow_work *w, int result, struct rd rest)
+static void read_results(struct shadow_work *w, int result, struct rd *rest)
 {
     for (size_t i = 0; i < w->count; i++) {
         if (result < 0)
             w->flows[i].result = HANDOFF_KERNEL;
         else
-            w->flows[i] = handoff_flow_read(&rest);
+            w->flows[i] = handoff_flow_read(rest);
     }
-    s->has_frozen |= rest.left > 0;
 }
 
 static void on_entry_work(void *arg, int result, struct rd rest)
 {
     struct shadows *s = arg;
 
-    read_results(s, &s->entry_work, result, rest);
+    read_results(&s->entry_work, result, &rest);
     shadow_entry_on_kernel(&s->entry, mono_now(), &s->entry_work);
     shadow_work_done(&s->entry_work);
     timer_soon(&s->work);
@@ -195,7 +204,7 @@ static void warn_of_failure(struct shadows *s, const struct handoff_flow *f, int
 
 /* Connections to the same IP and through the same node are reported together if they are adjacent.
  */
-static void report_adoptions(struct shadows *s, int result)
+static void report_adoptions(struct shadows *s, int error)
 {
     const struct relay_options *o = s->checks.options;
     const struct shadow_work *w = &s->pod_work;
@@ -206,12 +215,12 @@ static void report_adoptions(struct shadows *s, int result)
         const struct known_node *from;
 
         if (f->result == HANDOFF_KERNEL)
-            warn_of_failure(s, f, result < 0 ? -result : (int)f->attempt);
+            warn_of_failure(s, f, error);
         count += f->result == HANDOFF_OK;
-        if (count == 0 || (i + 1 < w->count && w->peers[i + 1] == w->peers[i] &&
+        if (count == 0 || (i + 1 < w->count && w->causes[i + 1].peer == w->causes[i].peer &&
                            ip_eq(f[1].service.ip, f->service.ip)))
             continue;
-        from = handoff_node_with(o->membership, w->peers[i]);
+        from = handoff_node_with(o->membership, w->causes[i].peer);
         if (from != NULL && o->adopted != NULL)
             o->adopted(o->arg, from->name, f->service.ip, count);
         count = 0;
@@ -222,9 +231,10 @@ static void on_pod_work(void *arg, int result, struct rd rest)
 {
     struct shadows *s = arg;
 
-    read_results(s, &s->pod_work, result, rest);
+    read_results(&s->pod_work, result, &rest);
     if (s->pod_work.step == SHADOW_ADOPT)
-        report_adoptions(s, result);
+        report_adoptions(s, result < 0 ? -result : rd_u8(&rest));
+    s->has_frozen |= s->pod_work.step == SHADOW_GIVE_BACK;
     shadow_pod_on_kernel(&s->pod, mono_now(), &s->pod_work);
     shadow_work_done(&s->pod_work);
     timer_soon(&s->work);
@@ -353,17 +363,24 @@ static void hold(struct shadows *s)
                              mono_add(mono_now(), HOLD_WAIT_NS));
 }
 
+static void on_keeper(void *arg, uint64_t peer)
+{
+    struct shadows *s = arg;
+
+    shadow_entry_on_peer(&s->entry, peer);
+    if (!is_keeper(s, peer))
+        return;
+    s->list_at = mono_now();         /* the peer also needs those whose SYN was not noted */
+    handoff_checks_rest(&s->checks); /* it may have missed the search for an unlisted Pod */
+}
+
 void shadows_on_members(struct shadows *s)
 {
-    const struct membership *m;
-
-    if (!is_on(s))
+    if (!judges(s))
         return;
-    m = s->checks.options->membership;
     relay_members_update(s->members, mono_now());
-    if (!shadow_peers_read_health(&s->peers, membership_peers(m),
-                                  membership_self(m).state == SELF_ISOLATED, s->checks.links,
-                                  mono_now()))
+    if (!shadow_peers_read(&s->peers, membership_peers(s->checks.options->membership),
+                           s->checks.links, mono_now(), on_keeper, s))
         return;
     hold(s);
     shadow_pod_on_death(&s->pod);
@@ -375,7 +392,7 @@ void shadows_on_interfaces(struct shadows *s)
     bool has_loss = false;
     struct ip ip;
 
-    while (is_on(s) && shadow_sources_take_lost(&s->sources, s->checks.options->interfaces, &ip))
+    while (judges(s) && shadow_sources_take_lost(&s->sources, s->checks.options->interfaces, &ip))
         has_loss |= shadow_entry_uses_source(&s->entry, ip);
     if (!has_loss)
         return;
@@ -394,11 +411,13 @@ static void on_work(void *arg)
 
     if (!is_on(s))
         return;
-    if (s->pod_work.count == 0) {
+    if (judges(s) && s->pod_work.count == 0) {
         shadow_pod_next(&s->pod, now, &s->pod_work);
         ask_for(s, &s->pod_work, on_pod_work);
     }
-    note_adoption(s, now);
+    if (judges(s))
+        note_adoption(s, now);
+    s->entry.is_leaving = s->members->is_leaving;
     has_more = read_inbox(s, &s->opened) || read_inbox(s, &s->listed);
     timer_at(&s->work, shadow_entry_tick(&s->entry, now));
     if (mono_is_set(s->adoption_began) && !timer_is_pending(&s->work))
@@ -410,17 +429,6 @@ static void on_work(void *arg)
         ask_for(s, &s->entry_work, on_entry_work);
     }
     handoff_post_flush(&s->post);
-}
-
-static void on_keeper(void *arg, uint64_t peer)
-{
-    struct shadows *s = arg;
-
-    shadow_entry_on_peer(&s->entry, peer);
-    if (!is_keeper(s, peer))
-        return;
-    s->list_at = mono_now();         /* the peer also needs those whose SYN was not noted */
-    handoff_checks_rest(&s->checks); /* it may have missed the search for an unlisted Pod */
 }
 
 /* One line covers the connections of consecutive rounds. */
@@ -447,31 +455,53 @@ void shadows_on_round(struct shadows *s)
         handoff_checks_rest(&s->checks);
         s->checked = (struct mono){0};
     }
-    shadow_peers_read_keepers(&s->peers, s->checks.links, on_keeper, s);
     shadows_on_members(s); /* the tests of this round are evidence too */
-    if (s->has_frozen && s->entry_work.count + s->pod_work.count == 0) {
+    if (s->has_frozen && s->pod_work.count == 0) {
         s->has_frozen = false;
         ask(s, (struct handoff_request){.step = SHADOW_THAW}, NULL);
     }
     log_returns(s);
-    if (!mono_is_set(s->adoption_began)) /* it would slow the adoption down */
+    if (judges(s) && !mono_is_set(s->adoption_began)) /* it would slow the adoption down */
         list_if_due(s, now);
     on_work(s);
 }
 
 void shadows_heard(struct shadows *s, const struct handoff_note *note, const char *from)
 {
-    if (!is_on(s))
+    if (s == NULL)
         return;
     for (const struct handoff_flow *f = note->flows; f < note->flows + note->count; f++) {
-        if (note->kind == HANDOFF_SHADOW)
+        struct handoff_flow refusal = *f;
+
+        refusal.result = is_on(s) ? HANDOFF_BOTH_DRAINED : s->obstacle;
+        if (note->kind == HANDOFF_SHADOW && !judges(s))
+            send_reply(s, note->sender, &refusal);
+        else if (note->kind == HANDOFF_SHADOW)
             shadow_pod_on_shadow(&s->pod, mono_now(), note->sender, f);
         else if (note->kind == HANDOFF_SHADOWED)
             shadow_entry_on_reply(&s->entry, mono_now(), note->sender, f);
         else if (handoff_checks_on_found(&s->checks, f->pod.ip, from))
             shadow_entry_on_peer(&s->entry, 0);
     }
+    if (!judges(s))
+        handoff_post_flush(&s->post);
     timer_soon(&s->work);
+}
+
+enum handoff_result shadows_leave(struct shadows *s, const struct handoff_flow *f, const char *node)
+{
+    const uint64_t peer = handoff_id_of(node);
+    enum handoff_result result;
+
+    if (!is_on(s) || !is_keeper(s, peer) || !shadow_peers_get(&s->peers, peer).shares_closes)
+        return HANDOFF_NO_PEER;
+    result = shadow_entry_hurry(&s->entry, f);
+    if (result <= HANDOFF_KNOWN && mono_sub(mono_now(), s->told) >= TELL_NS) {
+        s->told = mono_now();
+        relay_members_tell_shutdown(s->members, false);
+    }
+    timer_soon(&s->work);
+    return result;
 }
 
 struct shadows_report shadows_report(const struct shadows *s)
@@ -521,8 +551,7 @@ struct shadows *shadows_new(const struct handoff_checks *checks, struct relay_me
     s->list_at = mono_now();
     evutil_secure_rng_get_bytes(random, sizeof(random));
     members->shadow_epoch = random[0] | 1;
-    shadow_entry_init(&s->entry,
-                      (struct shadow_entry_hooks){place, is_keeper, has_source, send_shadow, s},
+    shadow_entry_init(&s->entry, (struct shadow_entry_hooks){place, is_keeper, send_shadow, s},
                       random[1]);
     shadow_pod_init(&s->pod, (struct shadow_pod_hooks){admit, health, send_reply, s}, random[2]);
     timer_init(&s->work, checks->options->base, LOOP_PRIORITY_USUAL, on_work, s);
@@ -539,7 +568,7 @@ struct shadows *shadows_free(struct shadows *s)
     shadow_pod_done(&s->pod);
     shadow_work_done(&s->entry_work);
     shadow_work_done(&s->pod_work);
-    shadow_peers_done(&s->peers);
+    free(s->peers.items);
     free(s->sources.items);
     wr_done(&s->opened.bytes);
     wr_done(&s->listed.bytes);

@@ -18,13 +18,15 @@
  * learns of the adoption, and claims the connection:
  *
  *                              <-- KNOWN --
- *     makes its entry liberal  -- a claim -->     waits until all nodes have tested the entry node
+ *     makes its entry liberal  -- a claim -->     waits until the entry node has been back a while
  *                              <-- a token --
  *     does that again          -- the token -->   restores its own entry, with the tag
  *                              <-- RETURNED --
  *
- * If the reply to a claim is KNOWN again, the entry node deletes its entry. That is the reply for a
- * closed connection, and that of an earlier release.
+ * Meanwhile, each node can miss a FIN, so every message says which ones its sender has seen. For a
+ * connection that has ended, the reply is CLOSED, and the entry node deletes its entry.
+ *
+ * Both state machines begin with their table of transitions. relay_verdict.h judges the peers.
  */
 #pragma once
 
@@ -53,5 +55,9 @@ void shadows_on_round(struct shadows *s);                            /* that of 
 void shadows_on_members(struct shadows *s);
 void shadows_on_interfaces(struct shadows *s); /* it can block, too */
 void shadows_heard(struct shadows *s, const struct handoff_note *note, const char *from);
+/* This node seems to shut down, so the Pod's `node` should adopt the connection. Call it until the
+ * result is HANDOFF_KNOWN. With HANDOFF_OK and HANDOFF_UNCONFIRMED, that is still to come. */
+enum handoff_result shadows_leave(struct shadows *s, const struct handoff_flow *f,
+                                  const char *node);
 
 struct shadows_report shadows_report(const struct shadows *s);

@@ -109,12 +109,17 @@ void lab_intercept(int (*before)(uint16_t type, int nth))
 
 /* --- packets --- */
 
+static const struct lab_numbers *numbers; /* or NULL */
+
 /* A TCP segment or a UDP datagram. The namespace ignores their checksums. */
 static void write_packet(struct wr *w, struct ends e, uint8_t protocol, unsigned flags)
 {
-    const uint16_t len = protocol == IPPROTO_TCP ? 24 : 8;
+    const uint16_t len = protocol == IPPROTO_TCP ? 24 + (numbers != NULL ? numbers->len : 0) : 8;
     const bool is_pod = e.from.port == POD_PORT;
     const uint32_t ours = is_pod ? 9000 : 1000, theirs = is_pod ? 1000 : 9000;
+    const struct lab_numbers n =
+        numbers != NULL ? *numbers
+                        : (struct lab_numbers){ours + ((flags & SYN) == 0), theirs + 1, 1000, 0};
 
     wr_u32(w, e.from.ip.family == IP_V4 ? 0x45000014u + len : 0x60000000);
     if (e.from.ip.family == IP_V4) {
@@ -133,11 +138,12 @@ static void write_packet(struct wr *w, struct ends e, uint8_t protocol, unsigned
         wr_u32(w, (uint32_t)len << 16 | 1);
         return;
     }
-    wr_u32(w, ours + ((flags & SYN) == 0) + ((flags & OUT_OF_WINDOW) != 0 ? 1u << 30 : 0));
-    wr_u32(w, (flags & ACK) != 0 ? theirs + 1 : 0);
-    wr_u32(w, 6u << 28 | (flags & 0xff) << 16 | 1000);
+    wr_u32(w, n.seq + ((flags & OUT_OF_WINDOW) != 0 ? 1u << 30 : 0));
+    wr_u32(w, (flags & ACK) != 0 ? n.ack : 0);
+    wr_u32(w, 6u << 28 | (flags & 0xff) << 16 | n.window);
     wr_u32(w, 0);
     wr_u32(w, (flags & SYN) == 0 ? 0x01010101 : 0x01030300 + (is_pod ? POD_SCALE : CLIENT_SCALE));
+    wr_bytes(w, (uint8_t[UINT8_MAX]){0}, n.len);
 }
 
 static void send_packet(struct ends e, uint8_t protocol, unsigned flags)
@@ -212,6 +218,17 @@ bool lab_translates(struct flow_end from, struct flow_end to, unsigned flags,
 bool lab_passes(struct flow_end from, struct flow_end to, unsigned flags)
 {
     (void)lab_translates(from, to, flags, from, to);
+    return state.seen_count > 0;
+}
+
+bool lab_forwards(struct flow_end *from, struct flow_end *to, unsigned flags, struct lab_numbers n)
+{
+    numbers = &n;
+    send_packet((struct ends){*from, *to}, IPPROTO_TCP, flags);
+    numbers = NULL;
+    assert_true(collect(from->ip, to->ip, 10000));
+    *from = state.seen[0].from;
+    *to = state.seen[0].to;
     return state.seen_count > 0;
 }
 
@@ -307,7 +324,7 @@ static void fill_relay(struct nft_batch *b, const void *keys)
 
 void lab_add_relay_table(void)
 {
-    struct flow_keys k = {lab.family, true, wr_growing(), RELAY_SERVED_SET, 600000};
+    struct flow_keys k = {lab.family, true, wr_growing(), RELAY_SERVED_SET, 600000, false};
 
     flow_keys_add(&k, lab.client, lab.service);
     assert_int_equal(nft_change_table(lab.nl, relay_table_name(LAB_OWNER, LAB_LINK).s,
@@ -406,7 +423,7 @@ size_t lab_request(struct handoff_request q, struct handoff_flow *ret, size_t ma
     lab.error = (q.step >= SHADOW_HOLD ? shadow_kernel_do : handoff_kernel_do)(lab.nl, LAB_OWNER,
                                                                                &q, &reply);
     lab.before = NULL;
-    lab.needs_thaw = reply.len % 2 == 1; /* a flow has an even length */
+    lab.adoption_error = q.step == SHADOW_ADOPT ? reply.start[reply.len - 1] : 0;
     for (struct rd r = rd_from(reply.start, reply.len); r.left > 1; count++) {
         assert_true(count < max);
         ret[count] = handoff_flow_read(&r);

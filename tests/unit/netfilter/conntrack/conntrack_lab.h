@@ -32,7 +32,7 @@ struct conntrack_lab {
     struct handoff_flow flow, reply; /* of lab_step */
     uint8_t tag;                     /* likewise */
     int error;                       /* of the last request */
-    bool needs_thaw;                 /* likewise */
+    int adoption_error;              /* at the end of its reply */
 
     /* These three are imitated, in the netlink socket. */
     bool is_offloaded, has_zone;           /* each entry that is read */
@@ -71,6 +71,14 @@ bool lab_translates(struct flow_end from, struct flow_end to, unsigned flags,
 bool lab_passes_from_node(struct flow_end from, struct flow_end to); /* its own process sends it */
 /* Returns the number of segments that have left the node since the last one was sent. */
 size_t lab_count_sent(struct flow_end from, struct flow_end to);
+
+struct lab_numbers {
+    uint32_t seq, ack;
+    uint16_t window;
+    uint8_t len; /* of the data */
+};
+/* Like lab_passes. If the segment has left the node, the ends are those after NAT. */
+bool lab_forwards(struct flow_end *from, struct flow_end *to, unsigned flags, struct lab_numbers n);
 
 /* The entry with this original direction, or zeros. */
 struct tcp_entry lab_entry(struct flow_end from, struct flow_end to);

@@ -1,20 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Giving a connection back, and the window checks afterwards, with the real conntrack. */
+/* Giving a connection back, with the real conntrack. */
 #include "conntrack_lab.h"
 
 #include "conntrack/conntrack.h"
 
 #include <errno.h>
-
-static enum handoff_result step_with(enum handoff_step step, enum handoff_result result)
-{
-    enum handoff_result outcome;
-
-    lab.flow.result = result;
-    outcome = lab_step(step);
-    lab.flow.result = HANDOFF_OK;
-    return outcome;
-}
 
 static void adopt_opened(void)
 {
@@ -31,7 +21,7 @@ static void adopt(void)
 
 static enum handoff_result give_back(void)
 {
-    return step_with(SHADOW_TAG, HANDOFF_KNOWN);
+    return lab_step(SHADOW_GIVE_BACK);
 }
 
 static struct tcp_entry own(void)
@@ -77,7 +67,6 @@ static void the_old_entry_returns_with_its_port_mark_scales_and_tag(void **state
     assert_true(lab_passes(lab.pod, lab.remapped, ACK));
     lab_set_timeout(lab.client, lab.service, 100);
     assert_int_equal(give_back(), HANDOFF_RETURNED);
-    assert_true(lab.needs_thaw);
     assert_int_equal(lab_count_entries(), 1);
     assert_false(lab_has_elements("served"));
     assert_true(has_long_timeout(own()) && own().is_liberal);
@@ -87,7 +76,6 @@ static void the_old_entry_returns_with_its_port_mark_scales_and_tag(void **state
     assert_true(lab_translates(lab.pod, lab.remapped, ACK, lab.pod, lab.source));
     assert_true(lab_translates(lab.source, lab.pod, ACK, lab.remapped, lab.pod));
     assert_int_equal(give_back(), HANDOFF_OK);
-    assert_false(lab.needs_thaw);
     assert_int_equal(lab_step(SHADOW_ADOPT), HANDOFF_OK);
 }
 
@@ -96,7 +84,7 @@ static void a_silent_connection_may_have_data_in_flight(void **state)
 {
     lab_begin(state);
     adopt();
-    assert_int_equal(give_back(), HANDOFF_RETURNED_IDLE);
+    assert_int_equal(give_back(), HANDOFF_RETURNED);
     assert_true(lab_passes(lab.source, lab.pod, ACK) && lab_passes(lab.pod, lab.source, ACK));
     assert_true(lab_passes(lab.pod, lab.source, ACK | OUT_OF_WINDOW));
 }
@@ -107,12 +95,11 @@ static void an_entry_without_scales_stays_liberal(void **state)
     for (int i = 0; i < 2; i++) /* conntrack picks it up */
         assert_true(lab_passes(lab.source, lab.pod, ACK) && lab_passes(lab.pod, lab.source, ACK));
     adopt_opened();
-    assert_int_equal(give_back(), HANDOFF_RETURNED_IDLE);
+    assert_int_equal(give_back(), HANDOFF_RETURNED);
     assert_true(own().is_liberal);
-    assert_int_equal(own().stage, TCP_SETTLED);
 }
 
-static void packets_during_an_earlier_adoption_count_too(void **state)
+static void a_returned_entry_stays_liberal_and_can_be_adopted_again(void **state)
 {
     lab_begin(state);
     adopt();
@@ -125,7 +112,7 @@ static void packets_during_an_earlier_adoption_count_too(void **state)
         assert_true(lab_passes(lab.source, lab.pod, ACK) && lab_passes(lab.pod, lab.source, ACK));
         assert_int_equal(lab_step(SHADOW_VERIFY), HANDOFF_OK);
     }
-    assert_false(own().is_liberal);
+    assert_true(own().is_liberal);
     assert_int_equal(lab_step(SHADOW_VERIFY), HANDOFF_OK);
 }
 
@@ -133,16 +120,16 @@ static void only_a_claim_for_an_open_connection_gives_it_back(void **state)
 {
     lab_begin(state);
     adopt();
-    assert_int_equal(step_with(SHADOW_TAG, HANDOFF_UNCONFIRMED), HANDOFF_KNOWN);
+    assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_KNOWN);
     lab.is_offloaded = true;
-    assert_int_equal(give_back(), HANDOFF_KNOWN);
+    assert_int_equal(give_back(), HANDOFF_NO_BYPASS);
     lab.is_offloaded = false;
     assert_true(lab_passes(lab.source, lab.pod, RST));
-    assert_int_equal(give_back(), HANDOFF_KNOWN);
+    assert_int_equal(give_back(), HANDOFF_CLOSED);
     lab_begin(state);
     adopt();
     assert_true(lab_passes(lab.client, lab.service, RST));
-    assert_int_equal(give_back(), HANDOFF_KNOWN);
+    assert_int_equal(give_back(), HANDOFF_CLOSED);
 }
 
 static void a_reused_source_port_gets_no_old_connection(void **state)
@@ -150,7 +137,7 @@ static void a_reused_source_port_gets_no_old_connection(void **state)
     lab_begin(state);
     adopt();
     (void)lab_passes(lab.source, lab.pod, SYN);
-    assert_int_equal(give_back(), HANDOFF_UNTRACKED);
+    assert_int_equal(give_back(), HANDOFF_NO_BYPASS);
     assert_true(stays_adopted());
 }
 
@@ -163,7 +150,7 @@ static void a_hand_off_ends_the_adoption(void **state)
     lab_intercept(reject_transactions);
     assert_int_equal(lab_step(HANDOFF_TAKE), HANDOFF_KERNEL);
     assert_int_equal(lab_step(HANDOFF_TAKE), HANDOFF_OK);
-    assert_int_equal(give_back(), HANDOFF_UNTRACKED);
+    assert_int_equal(give_back(), HANDOFF_NO_BYPASS);
     assert_true(stays_adopted());
     assert_int_equal(lab_step(HANDOFF_UNDO), HANDOFF_OK);
     assert_true(own().is_open);
@@ -223,7 +210,7 @@ static void a_failed_deletion_does_not_matter_if_the_new_entry_exists(void **sta
     lab_begin(state);
     adopt();
     lab_intercept(flush_before_the_deletion);
-    assert_int_equal(give_back(), HANDOFF_RETURNED_IDLE);
+    assert_int_equal(give_back(), HANDOFF_RETURNED);
     assert_true(own().is_open);
 }
 
@@ -231,7 +218,7 @@ static void no_packet_creates_an_entry_between_the_two(void **state)
 {
     lab_begin(state);
     adopt();
-    assert_int_equal(give_back(), HANDOFF_RETURNED_IDLE);
+    assert_int_equal(give_back(), HANDOFF_RETURNED);
     lab_flush();
     assert_false(lab_passes(lab.source, lab.pod, ACK) || lab_passes(lab.pod, lab.source, ACK));
     (void)lab_request((struct handoff_request){.step = SHADOW_THAW}, NULL, 0);
@@ -245,16 +232,22 @@ static struct tcp_entry entry(void)
     return lab_entry(lab.client, lab.service);
 }
 
-static void look_up(enum handoff_result with)
+static void look_up(enum handoff_step step)
 {
-    assert_int_equal(step_with(SHADOW_LOOK_UP, with), HANDOFF_OK);
+    assert_int_equal(lab_step(step), HANDOFF_OK);
+}
+
+static void open_and_tag(void **state)
+{
+    lab_begin(state);
+    lab_open_at_entry();
+    assert_int_equal(lab_step(SHADOW_LOOK_UP), HANDOFF_UNCONFIRMED);
 }
 
 static void loosen(void **state)
 {
-    lab_begin(state);
-    lab_open_at_entry();
-    look_up(HANDOFF_KNOWN);
+    open_and_tag(state);
+    look_up(SHADOW_LOOSEN);
 }
 
 static bool exchanges(unsigned flags)
@@ -268,172 +261,93 @@ static void a_claimed_entry_passes_all_packets_and_does_not_expire(void **state)
     lab_begin(state);
     lab_open_at_entry();
     lab_set_timeout(lab.client, lab.service, 100);
+    /* Without the tag, the claim is for the client's previous connection. */
+    assert_int_equal(lab_step(SHADOW_LOOSEN), HANDOFF_UNCONFIRMED);
+    assert_false(entry().is_liberal);
     lab_intercept(reject_changes);
-    assert_int_equal(step_with(SHADOW_LOOK_UP, HANDOFF_KNOWN), HANDOFF_KERNEL);
-    lab.flow.source.port++; /* the claim is for the client's previous connection */
-    look_up(HANDOFF_KNOWN);
-    assert_false(entry().is_liberal);
-    lab.flow.source.port--;
-    lab.flow.pod.port++;
-    look_up(HANDOFF_KNOWN);
-    assert_false(entry().is_liberal);
-    lab.flow.pod.port--;
-    look_up(HANDOFF_KNOWN);
+    assert_int_equal(lab_step(SHADOW_LOOSEN), HANDOFF_KERNEL);
+    look_up(SHADOW_LOOSEN);
     assert_true(has_long_timeout(entry()));
     assert_true(exchanges(OUT_OF_WINDOW));
 }
 
 static void an_entry_that_has_missed_nothing_keeps_its_windows(void **state)
 {
-    loosen(state);
-    look_up(HANDOFF_KNOWN);
-    look_up(HANDOFF_RETURNED_IDLE);
+    open_and_tag(state);
+    lab.flow.is_unused = true;
+    look_up(SHADOW_LOOSEN);
+    look_up(SHADOW_REFRESH);
     assert_false(lab_passes(lab.client, lab.service, ACK | OUT_OF_WINDOW));
     assert_true(exchanges(0));
 }
 
-/* The last result is that of a speaker that has restarted, or has missed the reply. */
-static void an_entry_that_has_missed_packets_learns_the_new_windows(void **state)
-{
-    static const enum handoff_result results[] = {HANDOFF_RETURNED, HANDOFF_OK};
-
-    for (size_t i = 0; i < ARRAY_SIZE(results); i++) {
-        loosen(state);
-        look_up(results[i]);
-        assert_true(lab.needs_thaw);
-        assert_int_equal(entry().scales[1], POD_SCALE);
-        for (int pass = 0; pass < 2; pass++) {
-            look_up(HANDOFF_OK); /* without packets, nothing is known */
-            assert_false(lab.needs_thaw);
-            assert_true(entry().is_liberal && has_long_timeout(entry()));
-            assert_true(exchanges(0));
-            look_up(HANDOFF_OK);
-        }
-        assert_false(lab_passes(lab.client, lab.service, ACK | OUT_OF_WINDOW));
-        assert_true(exchanges(0));
-    }
-}
-
-static void an_entry_that_loses_track_again_starts_over(void **state)
-{
-    for (int fault = 0; fault < 3; fault++) {
-        loosen(state);
-        look_up(HANDOFF_RETURNED);
-        assert_true(exchanges(0));
-        look_up(HANDOFF_OK);
-        if (fault == 0)
-            assert_true(exchanges(OUT_OF_WINDOW));
-        if (fault == 1)
-            assert_true(lab_passes(lab.client, lab.service, ACK));
-        if (fault > 0)
-            lab_set_timeout(lab.client, lab.service,
-                            fault == 1 ? conntrack_established_s() - 200 : 100);
-        look_up(HANDOFF_OK);
-        assert_true(entry().is_liberal && has_long_timeout(entry()));
-        assert_int_equal(entry().stage, TCP_LEARNING);
-    }
-}
-
-static void evidence_from_before_a_second_adoption_does_not_count(void **state)
+static void an_idle_entry_expires_once_it_has_no_shadow(void **state)
 {
     loosen(state);
-    look_up(HANDOFF_RETURNED);
-    assert_true(exchanges(0));
-    look_up(HANDOFF_OK);
-    assert_true(exchanges(0));
-    look_up(HANDOFF_KNOWN);
-    look_up(HANDOFF_OK);
-    look_up(HANDOFF_RETURNED_IDLE);
-    assert_true(entry().is_liberal);
-}
-
-/* A hand-off can be undone, and the entries have then missed packets. */
-static void evidence_from_before_a_hand_off_does_not_count(void **state)
-{
-    struct handoff_flow offered;
-
-    loosen(state);
-    look_up(HANDOFF_RETURNED);
-    assert_true(exchanges(0));
-    look_up(HANDOFF_OK);
-    assert_true(exchanges(0));
-    (void)lab_request(
-        (struct handoff_request){.step = HANDOFF_LIST, .ips = {&lab.service.ip, 1, 1}}, &offered,
-        1);
-    look_up(HANDOFF_OK);
-    assert_true(entry().is_liberal);
-    lab_begin(state);
-    adopt();
-    (void)give_back();
-    assert_true(lab_passes(lab.source, lab.pod, ACK) && lab_passes(lab.pod, lab.source, ACK));
-    (void)lab_step(SHADOW_VERIFY);
-    assert_int_equal(lab_step(HANDOFF_TAKE), HANDOFF_OK);
-    assert_int_equal(lab_step(HANDOFF_UNDO), HANDOFF_OK);
-    assert_int_equal(own().stage, TCP_LEARNING);
-}
-
-static void an_idle_entry_still_expires(void **state)
-{
-    loosen(state);
-    look_up(HANDOFF_RETURNED);
+    look_up(SHADOW_REFRESH);
     lab_set_timeout(lab.client, lab.service, 100);
-    look_up(HANDOFF_OK);
+    look_up(SHADOW_LOOK_UP);
     assert_false(has_long_timeout(entry()));
 }
 
 static void a_closing_entry_keeps_its_short_timeout(void **state)
 {
-    lab_begin(state);
-    lab_open_at_entry();
+    open_and_tag(state);
     assert_true(lab_passes(lab.client, lab.service, FIN | ACK));
-    look_up(HANDOFF_KNOWN);
-    look_up(HANDOFF_RETURNED);
+    look_up(SHADOW_LOOSEN);
+    look_up(SHADOW_REFRESH);
     assert_false(has_long_timeout(entry()));
-}
-
-static int reconnect(uint16_t type, int nth)
-{
-    if (type == TRANSACTION && nth == 1) {
-        lab_flush();
-        lab_open_at_entry();
-    }
-    return 0;
-}
-
-static void the_clients_next_connection_is_not_replaced(void **state)
-{
-    loosen(state);
-    lab_intercept(reconnect);
-    look_up(HANDOFF_RETURNED);
-    assert_false(entry().is_liberal);
 }
 
 static void an_entry_that_was_never_claimed_is_left_alone(void **state)
 {
-    static const enum handoff_result results[] = {HANDOFF_OK, HANDOFF_RETURNED};
+    open_and_tag(state);
+    lab_set_timeout(lab.client, lab.service, 100);
+    look_up(SHADOW_LOOK_UP);
+    look_up(SHADOW_REFRESH);
+    assert_false(entry().is_liberal || has_long_timeout(entry()));
+}
 
-    lab_begin(state);
-    lab_open_at_entry();
-    for (size_t i = 0; i < ARRAY_SIZE(results); i++) {
-        assert_true(exchanges(0));
-        look_up(results[i]);
-        assert_false(lab.needs_thaw || entry().is_liberal);
+static void only_a_short_timeout_is_refreshed(void **state)
+{
+    loosen(state);
+    lab_set_timeout(lab.client, lab.service, 300); /* as just after a doubtful reset */
+    look_up(SHADOW_REFRESH);
+    assert_false(has_long_timeout(entry()));
+    lab_set_timeout(lab.client, lab.service, 280);
+    look_up(SHADOW_REFRESH);
+    assert_true(has_long_timeout(entry()));
+}
+
+/* --- what the nodes tell each other --- */
+
+static void a_strict_entry_node_gets_only_an_unused_connection_back(void **state)
+{
+    enum { NOBODY, CLIENT, POD };
+
+    for (int sender = NOBODY; sender <= POD; sender++) {
+        lab_begin(state);
+        adopt();
+        if (sender != NOBODY)
+            assert_true(sender == POD ? stays_adopted() : lab_passes(lab.client, lab.service, ACK));
+        lab.flow.is_unused = true;
+        assert_int_equal(give_back(), sender == NOBODY ? HANDOFF_RETURNED : HANDOFF_KNOWN);
+        assert_int_equal(lab.reply.is_unused, sender == NOBODY);
     }
 }
 
-static void packets_of_only_one_side_are_no_evidence(void **state)
+static void a_returned_entry_keeps_its_fin_and_gets_the_other_one(void **state)
 {
-    for (int is_pod = 0; is_pod < 2; is_pod++) {
-        loosen(state);
-        look_up(HANDOFF_RETURNED);
-        for (int pass = 0; pass < 2; pass++) {
-            assert_true(is_pod ? lab_passes(lab.pod, lab.source, ACK)
-                               : lab_passes(lab.client, lab.service, ACK));
-            lab_set_timeout(lab.client, lab.service, 100);
-            look_up(HANDOFF_OK);
-            assert_true(entry().is_liberal && has_long_timeout(entry()));
-        }
-    }
+    lab_begin(state);
+    adopt();
+    assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
+    assert_int_equal(give_back(), HANDOFF_RETURNED);
+    assert_false(has_long_timeout(own()));
+    assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_OK);
+    assert_int_equal(lab.reply.fins, FIN_OF_POD);
+    lab.flow.fins = FIN_OF_CLIENT;
+    (void)lab_step(SHADOW_TAG);
+    assert_true(own().is_closed);
 }
 
 int main(void)
@@ -442,7 +356,7 @@ int main(void)
         TEST(the_old_entry_returns_with_its_port_mark_scales_and_tag),
         TEST(a_silent_connection_may_have_data_in_flight),
         TEST(an_entry_without_scales_stays_liberal),
-        TEST(packets_during_an_earlier_adoption_count_too),
+        TEST(a_returned_entry_stays_liberal_and_can_be_adopted_again),
         TEST(only_a_claim_for_an_open_connection_gives_it_back),
         TEST(a_reused_source_port_gets_no_old_connection),
         TEST(a_hand_off_ends_the_adoption),
@@ -453,15 +367,12 @@ int main(void)
         TEST(loosen),
         TEST(a_claimed_entry_passes_all_packets_and_does_not_expire),
         TEST(an_entry_that_has_missed_nothing_keeps_its_windows),
-        TEST(an_entry_that_has_missed_packets_learns_the_new_windows),
-        TEST(an_entry_that_loses_track_again_starts_over),
-        TEST(evidence_from_before_a_second_adoption_does_not_count),
-        TEST(evidence_from_before_a_hand_off_does_not_count),
-        TEST(an_idle_entry_still_expires),
+        TEST(an_idle_entry_expires_once_it_has_no_shadow),
         TEST(a_closing_entry_keeps_its_short_timeout),
-        TEST(the_clients_next_connection_is_not_replaced),
         TEST(an_entry_that_was_never_claimed_is_left_alone),
-        TEST(packets_of_only_one_side_are_no_evidence),
+        TEST(only_a_short_timeout_is_refreshed),
+        TEST(a_strict_entry_node_gets_only_an_unused_connection_back),
+        TEST(a_returned_entry_keeps_its_fin_and_gets_the_other_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -64,17 +64,20 @@ static enum handoff_result list_one(void)
     return lab.reply.result;
 }
 
-static void a_listing_makes_only_the_open_connections_to_our_ips_liberal(void **state)
+static void only_open_connections_are_listed_and_only_offered_ones_loosened(void **state)
 {
     lab_begin(state);
     lab_open_at_entry();
     lab_open(lab.stranger, lab.pod, lab.stranger, lab.pod);
     assert_true(lab_passes(lab.stranger, lab.service, SYN));
     assert_false(lab_passes(lab.client, lab.service, ACK | OUT_OF_WINDOW));
-    lab_intercept(reject_changes);
-    assert_int_equal(list_one(), HANDOFF_KERNEL);
     assert_int_equal(list_one(), HANDOFF_OK);
     assert_true(handoff_flow_is_same(&lab.reply, &lab.flow));
+    lab.flow.pod.port++;
+    (void)lab_step(HANDOFF_LOOSEN);
+    assert_false(lab_entry(lab.client, lab.service).is_liberal);
+    lab.flow.pod.port--;
+    (void)lab_step(HANDOFF_LOOSEN);
     assert_true(lab_passes(lab.client, lab.service, ACK | OUT_OF_WINDOW));
     assert_true(lab_passes(lab.pod, lab.source, ACK | OUT_OF_WINDOW));
     assert_false(lab_entry(lab.stranger, lab.pod).is_liberal);
@@ -173,7 +176,7 @@ static void a_connection_is_taken_once_and_can_be_given_up(void **state)
     assert_int_equal(lab_step(HANDOFF_TAKE), HANDOFF_OK);
     assert_true(serves_client_as(lab.remapped));
     assert_int_equal(lab_step(HANDOFF_TAKE), HANDOFF_KNOWN);
-    assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_UNTRACKED); /* it is no adoption */
+    assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_NO_BYPASS); /* it is no adoption */
     assert_int_equal(lab_step(HANDOFF_UNDO), HANDOFF_OK);
     assert_true(lab_translates(lab.source, lab.pod, ACK, lab.remapped, lab.pod));
     assert_true(lab_translates(lab.pod, lab.remapped, ACK, lab.pod, lab.source));
@@ -303,7 +306,7 @@ static void a_nudge_reaches_the_client_once(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(a_listing_makes_only_the_open_connections_to_our_ips_liberal),
+        TEST(only_open_connections_are_listed_and_only_offered_ones_loosened),
         TEST(a_listing_says_why_a_connection_must_stay),
         TEST(a_release_deletes_the_entry_and_its_element_in_served),
         TEST(a_late_or_rejected_release_keeps_the_entry_and_says_so),

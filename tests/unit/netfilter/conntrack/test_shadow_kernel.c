@@ -3,6 +3,8 @@
 #include "conntrack_lab.h"
 
 #include "conntrack/conntrack.h"
+#include "tables/nft_rule.h"
+#include "tables/relay_table.h"
 
 #include <errno.h>
 
@@ -86,6 +88,9 @@ static void a_lookup_finds_the_pod_and_the_source_until_both_sides_have_closed(v
     lab.flow = handoff_flow_of(lab.client, lab.service);
     assert_int_equal(lab_step(SHADOW_LOOK_UP), HANDOFF_UNTRACKED);
     lab_open_at_entry();
+    lab_intercept(reject_changes);
+    assert_int_equal(lab_step(SHADOW_LOOK_UP), HANDOFF_KERNEL);
+    assert_int_equal(lab_step(SHADOW_LOOK_UP), HANDOFF_UNCONFIRMED);
     assert_int_equal(lab_step(SHADOW_LOOK_UP), HANDOFF_OK);
     assert_true(flow_end_eq(lab.reply.pod, lab.pod));
     assert_true(flow_end_eq(lab.reply.source, lab.source));
@@ -209,6 +214,22 @@ static void an_adopted_connection_works_on_both_paths(void **state)
     assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_KNOWN);
 }
 
+/* Adds so many closed connections that the step freezes pairs of IPs. */
+static void adopt_among_many(const struct handoff_flow *flows, size_t count,
+                             struct handoff_flow *ret)
+{
+    static struct handoff_flow all[1000];
+
+    for (size_t i = 0; i < ARRAY_SIZE(all); i++)
+        all[i] = i < count ? flows[i] : lab_flow(lab.family, (uint16_t)(1000 + i));
+    assert_int_equal(
+        lab_request((struct handoff_request){SHADOW_ADOPT, all, ARRAY_SIZE(all), .tag = 1}, all,
+                    ARRAY_SIZE(all)),
+        ARRAY_SIZE(all));
+    for (size_t i = 0; i < count; i++)
+        ret[i] = all[i];
+}
+
 static void one_request_adopts_several_connections_of_both_families(void **state)
 {
     struct handoff_flow flows[4], results[4];
@@ -224,8 +245,7 @@ static void one_request_adopts_several_connections_of_both_families(void **state
     assert_int_equal(lab_request(q, results, 4), 4);
     for (size_t i = 0; i < 4; i++)
         flows[i].result = HANDOFF_OK;
-    q.step = SHADOW_ADOPT;
-    assert_int_equal(lab_request(q, results, 4), 4);
+    adopt_among_many(flows, 4, results);
     for (size_t i = 0; i < 4; i++) {
         assert_int_equal(results[i].result, HANDOFF_OK);
         assert_true(is_adopted(flows[i], flows[i].source));
@@ -266,7 +286,7 @@ static void a_failed_adoption_restores_the_entry(void **state)
     protect();
     lab_intercept(let_the_client_come_first);
     assert_int_equal(lab_step(SHADOW_ADOPT), HANDOFF_KERNEL);
-    assert_int_equal(lab.reply.attempt, EEXIST);
+    assert_int_equal(lab.adoption_error, EEXIST);
     assert_true(is_unchanged());
     assert_false(has_bypass());
     assert_int_equal(lab_step(SHADOW_ADOPT), HANDOFF_OK); /* it still has its tag */
@@ -305,7 +325,8 @@ static void the_freeze_stops_new_entries_between_the_two_ips_until_the_thaw(void
 {
     lab_begin(state);
     protect();
-    assert_int_equal(lab_step(SHADOW_ADOPT), HANDOFF_OK);
+    adopt_among_many(&lab.flow, 1, &lab.reply);
+    assert_int_equal(lab.reply.result, HANDOFF_OK);
     assert_false(lab_passes(lab.remapped, lab.pod, SYN));
     assert_false(lab_passes(lab.pod, lab.remapped, ACK));
     assert_false(lab_passes_from_node(lab.pod, lab.remapped));
@@ -314,17 +335,38 @@ static void the_freeze_stops_new_entries_between_the_two_ips_until_the_thaw(void
     assert_true(lab_passes(lab.remapped, lab.pod, SYN));
 }
 
+static void a_small_adoption_freezes_only_its_own_ports(void **state)
+{
+    lab_begin(state);
+    protect();
+    assert_int_equal(lab_step(SHADOW_ADOPT), HANDOFF_OK);
+    lab_flush();
+    assert_false(lab_passes(lab.source, lab.pod, SYN) || lab_passes(lab.pod, lab.source, ACK));
+    assert_true(lab_passes(lab.remapped, lab.pod, SYN));
+    thaw();
+    assert_true(lab_passes(lab.source, lab.pod, SYN));
+}
+
+static void a_renewal_forgets_the_ack_that_would_hide_a_reset(void **state)
+{
+    lab_begin(state);
+    adopt();
+    assert_true(is_adopted(lab.flow, lab.source));
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_KNOWN);
+    assert_true(lab_passes(lab.client, lab.service, RST | OUT_OF_WINDOW));
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_CLOSED);
+}
+
 static void the_freeze_covers_the_ip_that_the_pod_sees_even_after_a_closed_connection(void **state)
 {
     struct handoff_flow flows[2], results[2];
-    const struct handoff_request q = {.step = SHADOW_ADOPT, .flows = flows, .count = 2, .tag = 1};
 
     lab_begin(state);
     lab_open(lab.source, lab.pod, lab.stranger, lab.pod);
     assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_UNCONFIRMED);
     flows[0] = lab_flow(lab.family, 1);
     flows[1] = lab.flow;
-    assert_int_equal(lab_request(q, results, 2), 2);
+    adopt_among_many(flows, 2, results);
     assert_int_equal(results[1].result, HANDOFF_OK);
     lab_flush();
     assert_false(lab_passes(lab.pod, lab.stranger, ACK));
@@ -338,11 +380,11 @@ static void a_renewal_keeps_an_established_entry(void **state)
     lab_begin(state);
     adopt();
     lab_set_timeout(lab.client, lab.service, 100);
-    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_OK);
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_KNOWN);
     assert_true(has_long_timeout(lab.client, lab.service));
     assert_true(has_bypass());
     assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
-    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_OK);
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_KNOWN);
     assert_false(has_long_timeout(lab.client, lab.service));
 }
 
@@ -350,15 +392,14 @@ static void an_entry_that_has_missed_the_clients_fin_ends_without_a_claim(void *
 {
     lab_begin(state);
     adopt();
-    assert_true(lab_passes(lab.pod, lab.source, ACK));
-    lab.flow.result = HANDOFF_KNOWN;
-    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_OK);
+    assert_true(lab_passes(lab.pod, lab.source, ACK) && lab_passes(lab.source, lab.pod, ACK));
+    assert_int_equal(lab_step(SHADOW_RETIRE), HANDOFF_KNOWN);
     assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
-    lab.flow.result = HANDOFF_OK;
-    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_OK);
-    lab.flow.result = HANDOFF_KNOWN;
-    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_UNTRACKED);
-    assert_false(has_bypass());
+    assert_true(lab_passes(lab.source, lab.pod, FIN | ACK));
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_KNOWN);
+    assert_true(lab_entry(lab.client, lab.service).is_open);
+    (void)lab_step(SHADOW_RETIRE);
+    assert_false(lab_entry(lab.client, lab.service).is_open);
 }
 
 static void a_closed_entry_ends_once_it_is_silent(void **state)
@@ -371,9 +412,10 @@ static void a_closed_entry_ends_once_it_is_silent(void **state)
     assert_true(lab_passes(lab.client, lab.service, FIN | ACK));
     assert_true(lab_passes(lab.pod, lab.source, ACK));
     lab_set_timeout(lab.client, lab.service, 1000);
-    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_OK);
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_CLOSED);
+    assert_true(lab_entry(lab.client, lab.service).is_closed);
     lab_set_timeout(lab.client, lab.service, 100);
-    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_UNTRACKED);
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_CLOSED);
     assert_int_not_equal(tcp_entry_find(lab.nl, lab.client, lab.service, &e), 0);
 }
 
@@ -383,8 +425,8 @@ static void a_half_closed_entry_stays_if_it_hears_the_client(void **state)
     adopt();
     assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
     assert_true(lab_passes(lab.client, lab.service, ACK));
-    lab.flow.result = HANDOFF_KNOWN;
-    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_OK);
+    assert_int_equal(lab_step(SHADOW_RETIRE), HANDOFF_KNOWN);
+    assert_true(lab_entry(lab.client, lab.service).is_open);
 }
 
 static void a_half_closed_entry_stays_if_it_has_been_idle(void **state)
@@ -393,8 +435,8 @@ static void a_half_closed_entry_stays_if_it_has_been_idle(void **state)
     protect();
     assert_true(lab_passes(lab.source, lab.pod, FIN | ACK));
     assert_int_equal(lab_step(SHADOW_ADOPT), HANDOFF_OK);
-    lab.flow.result = HANDOFF_KNOWN;
-    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_OK);
+    assert_int_equal(lab_step(SHADOW_RETIRE), HANDOFF_KNOWN);
+    assert_true(lab_entry(lab.client, lab.service).is_open);
 }
 
 static void a_reset_through_the_bypass_ends_the_entry(void **state)
@@ -402,19 +444,24 @@ static void a_reset_through_the_bypass_ends_the_entry(void **state)
     lab_begin(state);
     adopt();
     assert_true(lab_passes(lab.source, lab.pod, RST));
-    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_UNTRACKED);
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_CLOSED);
     assert_in_range(lab_entry(lab.client, lab.service).expires_s, 0, 10);
-    assert_false(has_bypass());
+    assert_true(has_bypass());
 }
 
-static void the_bypass_ends_with_the_connection(void **state)
+static void the_bypass_outlasts_the_connection_until_it_retires(void **state)
 {
     lab_begin(state);
     adopt();
     assert_true(lab_passes(lab.client, lab.service, RST));
-    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_UNTRACKED);
-    assert_false(has_bypass());
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_CLOSED);
+    assert_true(has_bypass());
     assert_false(has_long_timeout(lab.client, lab.service));
+    assert_true(has_long_timeout(lab.source, lab.pod));
+    assert_int_equal(lab_step(SHADOW_RETIRE), HANDOFF_CLOSED);
+    assert_true(has_bypass());
+    assert_in_range(lab_entry(lab.source, lab.pod).expires_s, 200, 240);
+    assert_false(lab_entry(lab.client, lab.service).is_liberal);
 }
 
 static int reuse_the_port(uint16_t type, int nth)
@@ -432,9 +479,9 @@ static void a_renewal_spares_the_next_connection_with_the_same_source(void **sta
                                       &(struct tcp_entry){.from = lab.client, .to = lab.service}),
                      0);
     lab_intercept(reuse_the_port);
-    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_UNTRACKED);
+    assert_int_equal(lab_step(SHADOW_RETIRE), HANDOFF_CLOSED);
     assert_true(is_unchanged());
-    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_UNTRACKED);
+    assert_int_equal(lab_step(SHADOW_RETIRE), HANDOFF_UNTRACKED);
     assert_true(is_unchanged());
 }
 
@@ -479,6 +526,213 @@ static void a_hold_always_ends_before_the_lease(void **state)
     assert_true(holds_for(10));
 }
 
+/* --- reused ports --- */
+
+static void only_an_entry_with_the_tag_is_released(void **state)
+{
+    lab_begin(state);
+    lab_open_at_entry();
+    assert_int_equal(lab_step(SHADOW_RELEASE), HANDOFF_NO_ANSWER);
+    assert_int_equal(lab_step(SHADOW_LOOK_UP), HANDOFF_UNCONFIRMED);
+    assert_int_equal(lab_step(SHADOW_RELEASE), HANDOFF_OK);
+    assert_int_equal(lab_count_entries(), 0);
+}
+
+static void a_strict_entry_was_never_adopted(void **state)
+{
+    lab_begin(state);
+    lab_open_at_entry();
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_UNTRACKED);
+}
+
+static void the_next_connection_through_the_same_entry_node_replaces_an_adopted_one(void **state)
+{
+    lab_begin(state);
+    adopt();
+    lab.flow.source = lab.remapped;
+    lab_open(lab.remapped, lab.pod, lab.remapped, lab.pod);
+    assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_UNCONFIRMED);
+    assert_false(lab_entry(lab.client, lab.service).is_open);
+    assert_int_equal(lab_step(SHADOW_ADOPT), HANDOFF_OK);
+    lab.flow.source = lab.source;
+    assert_int_equal(lab_step(SHADOW_GIVE_BACK), HANDOFF_CLOSED);
+    assert_true(is_adopted(lab.flow, lab.remapped));
+}
+
+static void a_reused_source_port_ends_an_adoption_after_the_pods_fin(void **state)
+{
+    lab_begin(state);
+    adopt();
+    lab_open(lab.source, lab.pod, lab.remapped, lab.pod);
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_NO_BYPASS);
+    assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_UNTRACKED);
+    assert_int_equal(lab_count_entries(), 1);
+}
+
+static void the_same_client_on_the_same_source_port_ends_an_adoption(void **state)
+{
+    lab_begin(state);
+    adopt();
+    lab_open(lab.source, lab.pod, lab.remapped, lab.pod);
+    assert_int_equal(lab_step(SHADOW_VERIFY), HANDOFF_UNTRACKED);
+    assert_int_equal(lab_count_entries(), 2);
+    assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_UNCONFIRMED);
+    assert_int_equal(lab_count_entries(), 1);
+}
+
+/* --- FINs --- */
+
+static void an_adopted_entry_closes_with_the_fin_that_the_entry_node_has_seen(void **state)
+{
+    lab_begin(state);
+    adopt();
+    assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
+    assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_KNOWN);
+    assert_int_equal(lab.reply.fins, FIN_OF_POD);
+    lab.flow.fins = FIN_OF_CLIENT;
+    assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_CLOSED);
+    assert_true(lab_entry(lab.client, lab.service).is_closed);
+}
+
+static void only_a_liberal_entry_gets_the_fin_that_the_pods_node_has_seen(void **state)
+{
+    lab_begin(state);
+    lab_open_at_entry();
+    assert_true(lab_passes(lab.client, lab.service, FIN | ACK));
+    lab.flow.fins = FIN_OF_POD;
+    assert_int_equal(lab_step(SHADOW_LOOK_UP), HANDOFF_UNCONFIRMED);
+    assert_int_equal(lab_step(SHADOW_LOOK_UP), HANDOFF_OK);
+    assert_int_equal(lab.reply.fins, FIN_OF_CLIENT);
+    assert_int_equal(lab_step(SHADOW_LOOSEN), HANDOFF_OK);
+    (void)lab_step(SHADOW_REFRESH);
+    assert_true(lab_entry(lab.client, lab.service).is_closed);
+    lab_set_timeout(lab.client, lab.service, 100);
+    assert_int_equal(lab_step(SHADOW_REFRESH), HANDOFF_UNTRACKED);
+    assert_int_equal(lab_count_entries(), 0);
+}
+
+static int write_relay_table(void)
+{
+    static struct relay_table t;
+
+    t = (struct relay_table){
+        "labels",           lab.family,   LAB_LINK,    .addresses = &lab.service.ip,
+        .address_count = 1, .hold_ms = 1, .mtu = 1500, .least_mtu = 1500};
+    return relay_table_write(lab.nl, &t);
+}
+
+static void delete_table(struct nft_batch *b, const void *arg)
+{
+    (void)arg;
+    nft_begin(b, NFT_MSG_DELTABLE, 0);
+}
+
+static void repeat_a_fin(struct flow_end from, struct flow_end to)
+{
+    lab_flush();
+    lab_open_own();
+    for (int i = 0; i < 2; i++)
+        assert_true(lab_passes(from, to, FIN | ACK));
+    assert_true(lab_passes(to, from, ACK));
+}
+
+static void a_retransmitted_fin_closes_only_one_side(void **state)
+{
+    lab_begin(state);
+    assert_int_equal(write_relay_table(), 0);
+    for (int i = 0; i < 2; i++) {
+        const struct flow_end ends[] = {lab.source, lab.pod};
+
+        repeat_a_fin(ends[i], ends[1 - i]);
+        assert_true(lab_entry(lab.source, lab.pod).is_open);
+        assert_true(lab_passes(ends[1 - i], ends[i], FIN | ACK));
+        assert_true(lab_passes(ends[i], ends[1 - i], ACK));
+        assert_true(lab_entry(lab.source, lab.pod).is_closed);
+    }
+    assert_int_equal(nft_change_table(lab.nl, "labels", nft_family(lab.family), delete_table, NULL),
+                     0);
+}
+
+static int reject_labels(uint16_t type, int nth)
+{
+    return type == TRANSACTION && nth == 1 ? EOPNOTSUPP : 0;
+}
+
+static void a_kernel_without_labels_gets_a_table_without_them(void **state)
+{
+    lab_begin(state);
+    lab_intercept(reject_labels);
+    assert_int_equal(write_relay_table(), 0);
+    lab_intercept(NULL);
+    repeat_a_fin(lab.source, lab.pod);
+    assert_true(lab_entry(lab.source, lab.pod).is_closed);
+    assert_int_equal(nft_change_table(lab.nl, "labels", nft_family(lab.family), delete_table, NULL),
+                     0);
+}
+
+static void a_half_closed_entry_stays_if_the_client_has_left_the_bypass(void **state)
+{
+    lab_begin(state);
+    adopt();
+    assert_true(lab_passes(lab.source, lab.pod, ACK));
+    assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
+    assert_true(lab_passes(lab.client, lab.service, ACK));
+    (void)lab_step(SHADOW_RETIRE);
+    assert_true(lab_entry(lab.client, lab.service).is_open);
+}
+
+static void an_entry_that_closes_as_it_retires_becomes_strict(void **state)
+{
+    lab_begin(state);
+    adopt();
+    assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
+    assert_true(lab_passes(lab.source, lab.pod, FIN | ACK));
+    (void)lab_step(SHADOW_RETIRE);
+    assert_false(lab_entry(lab.client, lab.service).is_liberal);
+}
+
+static void spare(void *arg, const struct nlmsghdr *entry)
+{
+    (void)arg;
+    (void)entry;
+}
+
+static void a_sweep_makes_a_closed_entry_strict_unless_its_last_fin_may_be_under_way(void **state)
+{
+    for (int is_told = 0; is_told < 2; is_told++) {
+        lab_begin(state);
+        adopt();
+        assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
+        if (is_told)
+            lab.flow.fins = FIN_OF_CLIENT;
+        else
+            assert_true(lab_passes(lab.client, lab.service, FIN | ACK) &&
+                        lab_passes(lab.pod, lab.source, ACK));
+        assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_CLOSED);
+        lab_set_timeout(lab.client, lab.service, 1000);
+        assert_true(conntrack_delete_closed(&lab.service.ip, 1, spare, NULL) >= 0);
+        assert_true(lab_entry(lab.client, lab.service).is_closed);
+        assert_int_equal(lab_entry(lab.client, lab.service).is_liberal, is_told);
+    }
+}
+
+static void a_connection_is_open_until_its_last_ack(void **state)
+{
+    lab_begin(state);
+    adopt();
+    assert_true(lab_passes(lab.client, lab.service, FIN | ACK));
+    assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
+    assert_int_equal(lab_step(SHADOW_TAG), HANDOFF_KNOWN);
+    assert_int_equal(lab.reply.fins, FINS_OF_BOTH);
+    lab_flush();
+    lab_open_at_entry();
+    assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
+    assert_true(lab_passes(lab.client, lab.service, FIN | ACK));
+    assert_int_equal(lab_step(SHADOW_LOOK_UP), HANDOFF_UNCONFIRMED);
+    assert_int_equal(lab.reply.fins, FINS_OF_BOTH);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -498,6 +752,8 @@ int main(void)
         TEST(a_harmless_error_does_not_fail_an_adoption),
         TEST(nothing_is_adopted_without_the_freeze),
         TEST(the_freeze_stops_new_entries_between_the_two_ips_until_the_thaw),
+        TEST(a_small_adoption_freezes_only_its_own_ports),
+        TEST(a_renewal_forgets_the_ack_that_would_hide_a_reset),
         TEST(the_freeze_covers_the_ip_that_the_pod_sees_even_after_a_closed_connection),
         TEST(a_renewal_keeps_an_established_entry),
         TEST(an_entry_that_has_missed_the_clients_fin_ends_without_a_claim),
@@ -505,11 +761,24 @@ int main(void)
         TEST(a_half_closed_entry_stays_if_it_hears_the_client),
         TEST(a_half_closed_entry_stays_if_it_has_been_idle),
         TEST(a_reset_through_the_bypass_ends_the_entry),
-        TEST(the_bypass_ends_with_the_connection),
+        TEST(the_bypass_outlasts_the_connection_until_it_retires),
         TEST(a_renewal_spares_the_next_connection_with_the_same_source),
         TEST(a_renewal_spares_the_clients_next_connection),
         TEST(the_bypass_of_another_client_proves_no_adoption),
         TEST(a_hold_always_ends_before_the_lease),
+        TEST(only_an_entry_with_the_tag_is_released),
+        TEST(a_strict_entry_was_never_adopted),
+        TEST(the_next_connection_through_the_same_entry_node_replaces_an_adopted_one),
+        TEST(a_reused_source_port_ends_an_adoption_after_the_pods_fin),
+        TEST(the_same_client_on_the_same_source_port_ends_an_adoption),
+        TEST(an_adopted_entry_closes_with_the_fin_that_the_entry_node_has_seen),
+        TEST(only_a_liberal_entry_gets_the_fin_that_the_pods_node_has_seen),
+        TEST(a_retransmitted_fin_closes_only_one_side),
+        TEST(a_kernel_without_labels_gets_a_table_without_them),
+        TEST(a_half_closed_entry_stays_if_the_client_has_left_the_bypass),
+        TEST(an_entry_that_closes_as_it_retires_becomes_strict),
+        TEST(a_sweep_makes_a_closed_entry_strict_unless_its_last_fin_may_be_under_way),
+        TEST(a_connection_is_open_until_its_last_ack),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

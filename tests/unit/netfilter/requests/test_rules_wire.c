@@ -136,6 +136,28 @@ static void a_count_cannot_exceed_its_request(void **state)
     assert_int_equal(count, 0);
 }
 
+static void the_last_byte_of_a_flow_has_fins_use_and_result(void **state)
+{
+    struct handoff_flow f = handoff_flow_of((struct flow_end){v4, 1}, (struct flow_end){v4, 2});
+    uint8_t bytes[HANDOFF_FLOW_MIN];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+    struct rd r;
+
+    (void)state;
+    f.fins = FIN_OF_POD;
+    f.is_unused = true;
+    f.result = HANDOFF_CLOSED;
+    handoff_flow_write(&w, &f);
+    assert_int_equal(bytes[w.len - 1], 0x80 | 0x20 | 20);
+    r = rd_from(bytes, w.len);
+    f = handoff_flow_read(&r);
+    assert_true(f.fins == FIN_OF_POD && f.is_unused && f.result == HANDOFF_CLOSED);
+    bytes[w.len - 1] = HANDOFF_RESULTS;
+    r = rd_from(bytes, w.len);
+    (void)handoff_flow_read(&r);
+    assert_true(r.bad);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -144,6 +166,7 @@ int main(void)
         cmocka_unit_test(dnat_rules),
         cmocka_unit_test(return_routes),
         cmocka_unit_test(a_count_cannot_exceed_its_request),
+        cmocka_unit_test(the_last_byte_of_a_flow_has_fins_use_and_result),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

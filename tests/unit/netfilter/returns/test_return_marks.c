@@ -58,6 +58,7 @@ static void the_entry_node_names_the_router_of_the_mark(void **state)
 {
     begin(state);
     lab_open_at_entry();
+    assert_int_equal(run(SHADOW_LOOK_UP), HANDOFF_UNCONFIRMED);
     expect_at_entry(0, HANDOFF_OK, lab.client.ip);
     expect_at_entry(OUR_MARK, HANDOFF_OK, router);
     expect_at_entry(OUR_MARK | FOREIGN_MARK, HANDOFF_MARKED, router);
@@ -75,8 +76,7 @@ static void an_adopted_connection_has_the_mark_until_it_is_given_back(void **sta
     assert_int_equal(run(SHADOW_ADOPT), HANDOFF_OK);
     assert_int_equal(lab_entry(lab.client, lab.service).mark, OUR_MARK | FOREIGN_MARK);
     (void)lab_request((struct handoff_request){.step = SHADOW_THAW}, NULL, 0);
-    lab.flow.result = HANDOFF_KNOWN;
-    assert_true(handoff_is_returned(run(SHADOW_TAG)));
+    assert_int_equal(run(SHADOW_GIVE_BACK), HANDOFF_RETURNED);
     assert_int_equal(lab_entry(lab.source, lab.pod).mark, FOREIGN_MARK);
 }
 

@@ -39,6 +39,7 @@ static struct lab {
     struct member_interfaces peers_report;
     struct route_reply route; /* an ifindex of 0: none */
     int routes_error;
+    uint32_t arrivals[2]; /* the links of the requests, or 0 */
 } lab;
 
 /* --- stand-ins --- */
@@ -118,6 +119,13 @@ static const char *node_of_pod(void *arg, struct ip pod)
     return ip_eq(pod, lab.flow.pod.ip) ? lab.pods_node : NULL;
 }
 
+static void each_link(void *arg, const struct ip_list *ips, relay_link_fn fn, void *fn_arg)
+{
+    (void)arg;
+    for (size_t i = 0; i < ARRAY_SIZE(lab.arrivals) && lab.arrivals[i] != 0; i++)
+        fn(fn_arg, &(struct interface){.ifindex = lab.arrivals[i]}, ips->items[0]);
+}
+
 /* --- the lab --- */
 
 /* All four checks pass with this state, if the Pod is on the right node. */
@@ -126,8 +134,12 @@ static void reset(const char *pods_node)
     handoff_checks_rest(&lab.checks);
     memset(&lab, 0, sizeof(lab));
     fake_clock.ns = 1000 * NS_PER_SEC;
-    lab.options = (struct relay_options){
-        .node = SELF, .drain_of = drain_of, .announces = announces, .node_of_pod = node_of_pod};
+    lab.options = (struct relay_options){.node = SELF,
+                                         .drain_of = drain_of,
+                                         .announces = announces,
+                                         .node_of_pod = node_of_pod,
+                                         .each_link = each_link};
+    lab.arrivals[0] = LINK;
     lab.link.family = IP_V4;
     lab.link.ifindex = LINK;
     lab.link.has_table = true;
@@ -160,6 +172,7 @@ static enum handoff_result give(void)
 
 static enum handoff_result shadow(void)
 {
+    lab.node = NULL;
     return handoff_checks_shadow(&lab.checks, &lab.flow, &lab.node);
 }
 
@@ -351,6 +364,49 @@ static void a_search_asks_each_capable_peer_once(void **state)
     assert_int_equal(handoff_checks_peers(&lab.checks, peers), 0);
 }
 
+static void add_link_without_the_peer(void)
+{
+    lab.second.family = IP_V4;
+    lab.second.ifindex = OTHER_LINK;
+    lab.second.fsm.count = 0;
+}
+
+static void the_pods_node_must_be_a_peer_wherever_requests_arrive(void **state)
+{
+    (void)state;
+    AT_ENTRY(lab.arrivals[0] = 0, NO_PEER, NO_PEER);
+    AT_ENTRY(lab.arrivals[0] = OTHER_LINK, NO_PEER, NO_PEER);
+    AT_ENTRY(lab.second.fsm.count = 0, OK, OK);
+    AT_ENTRY(add_link_without_the_peer(), OK, OK);
+    lab.arrivals[1] = OTHER_LINK;
+    fake_clock.ns += NS_PER_SEC;
+    assert_int_equal(give(), HANDOFF_NO_PEER);
+    assert_int_equal(shadow(), HANDOFF_NO_PEER);
+    lab.second.has_table = false;
+    assert_int_equal(shadow(), HANDOFF_OK);
+}
+
+static void a_known_node_needs_no_endpoint(void **state)
+{
+    (void)state;
+    reset(NULL);
+    lab.node = PEER;
+    assert_int_equal(handoff_checks_shadow(&lab.checks, &lab.flow, &lab.node), HANDOFF_OK);
+}
+
+static void unlisted_pods_are_forgotten_without_a_rest(void **state)
+{
+    (void)state;
+    reset(NULL);
+    assert_true(handoff_checks_on_found(&lab.checks, lab.flow.pod.ip, PEER));
+    for (uint32_t i = 0; i < 20; i++) {
+        assert_true(handoff_checks_should_seek(&lab.checks, ip_v4(0xc6130000 + i)));
+        assert_int_equal(lab.checks.unlisted.count, 2);
+        fake_clock.ns += NS_PER_SEC;
+    }
+    assert_int_equal(shadow(), HANDOFF_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -365,6 +421,9 @@ int main(void)
         cmocka_unit_test(the_search_for_an_unlisted_pod_is_limited_and_its_result_expires),
         cmocka_unit_test(an_unlisted_pod_gets_shadows_once_a_peer_has_it),
         cmocka_unit_test(a_search_asks_each_capable_peer_once),
+        cmocka_unit_test(the_pods_node_must_be_a_peer_wherever_requests_arrive),
+        cmocka_unit_test(a_known_node_needs_no_endpoint),
+        cmocka_unit_test(unlisted_pods_are_forgotten_without_a_rest),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,7 @@
 #include "relay/relay_fsm.h"
 
 #include "base/mem.h"
+#include "relay/relay_verdict.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -324,11 +325,11 @@ static void only_a_later_test_refutes_a_death(void **state)
 
     (void)state;
     set_member(r, "a", RELAY_MEMBER_DEAD);
-    assert_false(relay_peer_only_seems_dead(a));
+    assert_false(relay_judge(a, r->fsm.read).only_seems_dead);
     seconds(r, 2, NULL);
-    assert_true(relay_peer_only_seems_dead(a));
+    assert_true(relay_judge(a, r->fsm.read).only_seems_dead);
     seconds(r, 2, "bc");
-    assert_false(relay_peer_only_seems_dead(a));
+    assert_false(relay_judge(a, r->fsm.read).only_seems_dead);
 }
 
 static void a_stall_counts_as_one_lost_test(void **state)
@@ -479,7 +480,7 @@ static void resets_are_held_back_while_peers_may_be_missing(void **state)
 }
 
 /* Its outdated entries would swallow the packets of the adopted connections. */
-static void a_crashed_peer_is_asked_last_and_its_flows_are_searched_again(void **state)
+static void a_peer_that_seems_dead_is_asked_last_and_its_flows_are_searched_again(void **state)
 {
     CLEANUP(xfreep) struct rig *r = with_three_peers();
     struct relay_peer *a = relay_fsm_find(&r->fsm, "a");
@@ -490,7 +491,7 @@ static void a_crashed_peer_is_asked_last_and_its_flows_are_searched_again(void *
     a->shadow_epoch = 1;
     seconds(r, 3, NULL);
     relay_fsm_on_death(&r->fsm, a, r->fsm.read);
-    set_member(r, "a", RELAY_MEMBER_CRASHED);
+    set_member(r, "a", RELAY_MEMBER_DEAD);
     assert_asked(r, "bca");
     assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 1500);
     for (int i = 0; i < 3; i++) {
@@ -498,7 +499,7 @@ static void a_crashed_peer_is_asked_last_and_its_flows_are_searched_again(void *
         (void)relay_fsm_plan(&r->fsm, r->fsm.read, &r->order, work);
         forgets |= (work[2] & RELAY_FORGET) != 0;
         assert_true(i > 0 || !forgets); /* the adoption may not have ended */
-        assert_true(forgets || r->order.is_lost[2]);
+        assert_true(i > 0 || r->order.is_lost[2]);
         relay_fsm_on_death(&r->fsm, a, r->fsm.read);
     }
     assert_true(forgets);
@@ -510,53 +511,11 @@ static void a_crashed_peer_is_asked_last_and_its_flows_are_searched_again(void *
     assert_asked(r, "bca");
 }
 
-static void resets_are_held_back_between_the_exit_of_a_speaker_and_the_adoption(void **state)
-{
-    static const struct {
-        enum relay_member member;
-        bool gives_back;
-        uint32_t epoch;
-        int age_s;
-        uint32_t hold_ms;
-    } cases[] = {
-        {RELAY_MEMBER_ALIVE, true, 1, 0, 2000},      {RELAY_MEMBER_NO_SPEAKER, true, 1, 1, 1000},
-        {RELAY_MEMBER_NO_SPEAKER, false, 1, 0, 100}, {RELAY_MEMBER_NO_SPEAKER, true, 0, 0, 100},
-        {RELAY_MEMBER_CRASHED, true, 1, 0, 100},     {RELAY_MEMBER_LEFT, true, 1, 0, 100},
-    };
-
-    (void)state;
-    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-        CLEANUP(xfreep) struct rig *r = with_three_peers();
-        struct relay_peer *a = relay_fsm_find(&r->fsm, "a");
-
-        a->gives_back = cases[i].gives_back;
-        a->shadow_epoch = cases[i].epoch;
-        set_member(r, "a", cases[i].member);
-        seconds(r, 5, NULL);
-        relay_fsm_on_refusal(&r->fsm, a, mono_add(r->fsm.read, -cases[i].age_s * NS_PER_SEC));
-        assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), cases[i].hold_ms);
-    }
-}
-
-static void a_refusal_from_before_the_return_of_a_speaker_holds_nothing(void **state)
-{
-    CLEANUP(xfreep) struct rig *r = with_three_peers();
-    struct relay_peer *a = relay_fsm_find(&r->fsm, "a");
-
-    (void)state;
-    a->gives_back = true;
-    a->shadow_epoch = 1;
-    set_member(r, "a", RELAY_MEMBER_LEFT);
-    seconds(r, 5, NULL);
-    set_member(r, "a", RELAY_MEMBER_ALIVE);
-    relay_fsm_on_refusal(&r->fsm, a, mono_add(r->fsm.read, -NS_PER_MS));
-    assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 100);
-}
-
 static void lost_entries_cause_one_hold_and_move_nothing_else(void **state)
 {
     CLEANUP(xfreep) struct rig *r = with_three_peers();
-    struct relay_hello h = {.host = host('a', 'a'), .node = "a", .has_lost_entries = true};
+    struct relay_hello h = {
+        .host = host('a', 'a'), .node = "a", .has_lost_entries = true, .shadow_epoch = 1};
     const struct relay_peer *a = relay_fsm_find(&r->fsm, "a");
 
     (void)state;
@@ -568,17 +527,103 @@ static void lost_entries_cause_one_hold_and_move_nothing_else(void **state)
     assert_false(relay_fsm_on_hello(&r->fsm, r->fsm.read, &h));
     assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 100);
     assert_true(relay_peer_takes_new(&r->fsm, a) && r->order.keeps_udp[0]);
-    assert_false(relay_peer_is_settled(a, r->fsm.read));
+    assert_false(relay_judge(a, r->fsm.read).health == SHADOW_PEER_ALIVE);
     h.has_lost_entries = false;
     (void)relay_fsm_on_hello(&r->fsm, r->fsm.read, &h);
-    assert_true(relay_peer_is_settled(a, r->fsm.read));
+    assert_true(relay_judge(a, r->fsm.read).health == SHADOW_PEER_ALIVE);
+}
+
+static void each_hello_during_an_adoption_extends_the_hold(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
+    const struct relay_hello h = {.host = host('a', 'a'), .node = "a", .adopts = true};
+
+    (void)state;
+    for (int i = 0; i < 3; i++) {
+        seconds(r, 1, NULL);
+        assert_true(relay_fsm_on_hello(&r->fsm, r->fsm.read, &h));
+        assert_int_equal(relay_fsm_hold_ms(&r->fsm, r->fsm.read), 1500);
+    }
+}
+
+static void the_rules_change_when_a_peer_begins_to_share_closes(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
+    CLEANUP(xfreep) struct relay_order *order = xmalloc(sizeof(*order));
+    const struct relay_hello h = {.host = host('a', 'a'), .node = "a", .shares_closes = true};
+
+    (void)state;
+    seconds(r, 1, NULL);
+    assert_true(relay_fsm_on_hello(&r->fsm, r->fsm.read, &h));
+    relay_fsm_order(&r->fsm, order);
+    assert_true(order->shares_closes[0] && !order->shares_closes[1]);
+    assert_false(relay_order_eq(order, &r->order));
+}
+
+static void each_kind_of_peer_has_its_verdict(void **state)
+{
+    static const struct {
+        struct relay_peer peer;
+        int age_s;
+        enum shadow_health health;
+        enum relay_rank rank;
+        bool is_lost;
+    } cases[] = {
+        {{.member = RELAY_MEMBER_ALIVE}, 1, SHADOW_PEER_UNSURE, RELAY_ASKED_FIRST, false},
+        {{.member = RELAY_MEMBER_ALIVE}, 2, SHADOW_PEER_ALIVE, RELAY_ASKED_FIRST, false},
+        {{.silent_ns = NS_PER_SEC}, 9, SHADOW_PEER_UNSURE, RELAY_ASKED_LAST, false},
+        {{.silent_ns = NS_PER_SEC}, 10, SHADOW_PEER_ALIVE, RELAY_ASKED_LAST, false},
+        {{.is_cut_off = true}, 60, SHADOW_PEER_UNSURE, RELAY_ASKED_FIRST, false},
+        {{.member = RELAY_MEMBER_NO_SPEAKER}, 60, SHADOW_PEER_UNSURE, RELAY_ASKED_FIRST, false},
+        {{.member = RELAY_MEMBER_DEAD}, 0, SHADOW_PEER_DEAD, RELAY_ASKED_LAST, false},
+        {{.member = RELAY_MEMBER_DEAD, .silent_ns = NS_PER_SEC},
+         0,
+         SHADOW_PEER_DEAD,
+         RELAY_ASKED_LAST,
+         true},
+        {{.member = RELAY_MEMBER_DEAD, .drain = RELAY_DRAINED},
+         0,
+         SHADOW_PEER_DEAD,
+         RELAY_NOT_AWAITED,
+         false},
+        {{.shuts_down = true, .drain = RELAY_DRAINED},
+         0,
+         SHADOW_PEER_DEAD,
+         RELAY_ASKED_LAST,
+         false},
+        {{.shuts_down = true, .has_stale_flows = true},
+         0,
+         SHADOW_PEER_DEAD,
+         RELAY_ASKED_LAST,
+         true},
+        {{.shuts_down = true, .has_adopted_flows = true},
+         0,
+         SHADOW_PEER_DEAD,
+         RELAY_ASKED_LAST,
+         true},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        const struct mono now = {cases[i].age_s * NS_PER_SEC};
+        struct relay_peer p = cases[i].peer;
+        struct relay_verdict v = relay_judge(&p, now);
+
+        assert_true(v.health == SHADOW_PEER_FOREIGN && v.rank == RELAY_NOT_ASKED && !v.is_lost);
+        p.is_verified = true;
+        p.shadow_epoch = 1;
+        v = relay_judge(&p, now);
+        assert_int_equal(v.health, cases[i].health);
+        assert_int_equal(v.rank, cases[i].rank);
+        assert_int_equal(v.is_lost, cases[i].is_lost);
+    }
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_peer_is_asked_last_and_then_not_at_all),
-        cmocka_unit_test(a_crashed_peer_is_asked_last_and_its_flows_are_searched_again),
+        cmocka_unit_test(a_peer_that_seems_dead_is_asked_last_and_its_flows_are_searched_again),
         cmocka_unit_test(a_live_peer_may_miss_tests_for_half_a_minute),
         cmocka_unit_test(with_balancing_small_tests_keep_a_peer_on_a_full_link),
         cmocka_unit_test(a_live_peer_that_has_lost_the_link_gets_no_extra_time),
@@ -599,9 +644,10 @@ int main(void)
         cmocka_unit_test(a_restart_keeps_the_peers_that_may_have_been_verified),
         cmocka_unit_test(no_name_or_address_appears_twice),
         cmocka_unit_test(resets_are_held_back_while_peers_may_be_missing),
-        cmocka_unit_test(resets_are_held_back_between_the_exit_of_a_speaker_and_the_adoption),
-        cmocka_unit_test(a_refusal_from_before_the_return_of_a_speaker_holds_nothing),
         cmocka_unit_test(lost_entries_cause_one_hold_and_move_nothing_else),
+        cmocka_unit_test(each_hello_during_an_adoption_extends_the_hold),
+        cmocka_unit_test(the_rules_change_when_a_peer_begins_to_share_closes),
+        cmocka_unit_test(each_kind_of_peer_has_its_verdict),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -87,6 +87,43 @@ static void test_packets_have_valid_checksums(void **state)
     assert_int_equal(sum_to_checksum(rd_sum(rd_from(bytes + 8, 52)) + TCP + 20), 0);
 }
 
+static void more_flags_follow_even_an_epoch_of_zero(void **state)
+{
+    uint8_t bytes[RELAY_HELLO_MAX];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+    struct rd r = rd_from(hello, sizeof(hello));
+    struct relay_hello h;
+
+    (void)state;
+    assert_int_equal(relay_hello_read(&h, &r), 0);
+    h.shares_closes = true;
+    relay_hello_write(&w, &h);
+    assert_memory_equal(bytes + sizeof(hello), "\0\0\0\0\1", 5);
+    for (size_t len = sizeof(hello); len <= w.len; len++) {
+        r = rd_from(bytes, len);
+        assert_int_equal(relay_hello_read(&h, &r), 0);
+        assert_int_equal(h.shares_closes, len == w.len);
+    }
+    bytes[w.len - 1] = 0xfe;
+    r = rd_from(bytes, w.len);
+    assert_int_equal(relay_hello_read(&h, &r), 0);
+    assert_false(h.shares_closes);
+}
+
+static void the_fullest_hello_fits_and_leaves_flag_64_clear(void **state)
+{
+    struct relay_hello h = {
+        true, true, true, true, true, true, true, true, .shadow_epoch = 1, .host.ip.family = IP_V6};
+    uint8_t bytes[RELAY_HELLO_MAX];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+
+    (void)state;
+    memset(h.node, 'n', sizeof(h.node) - 1);
+    relay_hello_write(&w, &h);
+    assert_false(w.bad);
+    assert_int_equal(bytes[4], 0xff - 64);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -94,6 +131,8 @@ int main(void)
         cmocka_unit_test(the_epoch_follows_the_name),
         cmocka_unit_test(accepts_extensions_and_rejects_bad_fields),
         cmocka_unit_test(test_packets_have_valid_checksums),
+        cmocka_unit_test(more_flags_follow_even_an_epoch_of_zero),
+        cmocka_unit_test(the_fullest_hello_fits_and_leaves_flag_64_clear),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -21,7 +21,8 @@ static struct lab {
     uint64_t pods_node;
     enum handoff_result placement, lookup, release;
     uint16_t source_port;
-    bool has_no_keeper, has_lost_source;
+    bool has_no_keeper;
+    uint8_t fins; /* that the entry has seen */
 
     size_t lookups, releases, messages;
     struct mono release_deadline;
@@ -29,19 +30,15 @@ static struct lab {
     uint64_t sent_to;
 } lab;
 
-static enum handoff_result place(void *arg, struct handoff_flow *f, uint64_t *ret_peer)
+static enum handoff_result place(void *arg, struct handoff_flow *f, uint64_t *peer)
 {
     (void)arg;
     f->via = ip_v4(0xc00002fe);
-    if (lab.placement == HANDOFF_OK || lab.placement == HANDOFF_NO_PEER)
-        *ret_peer = lab.pods_node;
+    if (*peer != 0 && lab.placement == HANDOFF_NO_ENDPOINT)
+        return HANDOFF_OK;
+    if (*peer == 0 && (lab.placement == HANDOFF_OK || lab.placement == HANDOFF_NO_PEER))
+        *peer = lab.pods_node;
     return lab.placement;
-}
-
-static bool has_source(void *arg, struct ip ip)
-{
-    (void)arg;
-    return ip_eq(ip, ip_v4(0xc6120001)) && !lab.has_lost_source;
 }
 
 static bool is_keeper(void *arg, uint64_t peer)
@@ -62,8 +59,7 @@ static int begin(void **state)
 {
     (void)state;
     lab = (struct lab){.now = {1000 * NS_PER_SEC}, .pods_node = POD, .source_port = 1};
-    shadow_entry_init(&lab.entry,
-                      (struct shadow_entry_hooks){place, is_keeper, has_source, send_shadow, NULL},
+    shadow_entry_init(&lab.entry, (struct shadow_entry_hooks){place, is_keeper, send_shadow, NULL},
                       101);
     shadow_entry_next(&lab.entry, lab.now, &lab.work); /* the first pass */
     return 0;
@@ -101,17 +97,21 @@ static bool asks(void)
 static void answer(void)
 {
     for (struct handoff_flow *f = lab.work.flows; f < lab.work.flows + lab.work.count; f++) {
-        if (lab.work.step == HANDOFF_RELEASE) {
-            lab.releases++;
+        if (lab.work.step == SHADOW_RELEASE) {
+            const bool is_in_time = mono_before(lab.now, lab.work.deadline);
+
+            lab.releases += is_in_time;
             lab.release_deadline = lab.work.deadline;
-            f->result = lab.release;
+            f->result = is_in_time ? lab.release : HANDOFF_NO_ANSWER;
             continue;
         }
-        assert_int_equal(lab.work.step, SHADOW_LOOK_UP);
+        assert_in_range(lab.work.step, SHADOW_LOOK_UP, SHADOW_REFRESH);
         assert_true(++lab.lookups < 10000);
         f->result = lab.lookup;
         if (lab.lookup == HANDOFF_KERNEL || lab.lookup == HANDOFF_UNTRACKED)
             continue;
+        f->fins |= lab.fins;
+        f->is_unused = false;
         f->pod = (struct flow_end){ip_v4(0xc6336402), 8080};
         f->source = (struct flow_end){ip_v4(0xc6120001), lab.source_port};
     }
@@ -415,15 +415,14 @@ static void old_connections_leave_half_of_the_window_to_new_ones(void **state)
 
 /* --- after an adoption --- */
 
-/* Returns the result with which the record goes to the kernel. */
-static enum handoff_result look_up(void)
+static enum handoff_step look_up(void)
 {
-    enum handoff_result result;
+    enum handoff_step step;
 
     assert_true(asks());
-    result = lab.work.flows[0].result;
+    step = lab.work.step;
     answer();
-    return result;
+    return step;
 }
 
 static void claim_one(void)
@@ -433,8 +432,8 @@ static void claim_one(void)
     open_one();
     shadow = lab.message;
     reply(HANDOFF_KNOWN);
-    assert_int_equal(look_up(), HANDOFF_KNOWN);
-    assert_int_equal(lab.message.result, HANDOFF_KNOWN);
+    assert_int_equal(look_up(), SHADOW_LOOSEN);
+    assert_int_equal(lab.message.result, SHADOW_CLAIM);
     reply_from(POD, shadow, HANDOFF_KNOWN); /* a repetition is no reply to the claim */
     assert_false(asks());
 }
@@ -448,13 +447,13 @@ static void an_adopted_connection_is_claimed_with_a_token_and_protected_again(vo
         restart();
         claim_one();
         send_token();
-        assert_int_equal(look_up(), HANDOFF_KNOWN);
-        assert_int_equal(lab.message.result, HANDOFF_KNOWN);
+        assert_int_equal(look_up(), SHADOW_LOOSEN);
+        assert_int_equal(lab.message.result, SHADOW_CLAIM);
         assert_int_equal(lab.message.attempt, TOKEN);
         reply(results[i]);
-        assert_int_equal(look_up(), results[i]);
+        assert_int_equal(look_up(), SHADOW_REFRESH);
         assert_int_equal(count_of(HANDOFF_OK), 1);
-        assert_int_equal(lab.message.result, HANDOFF_OK);
+        assert_int_equal(lab.message.result, SHADOW_KEEP);
         reply(results[i]); /* a repetition */
         assert_false(asks());
         assert_int_equal(count_of(HANDOFF_OK), 1);
@@ -468,10 +467,10 @@ static void a_claim_that_must_wait_is_repeated_and_releases_nothing(void **state
     reply(HANDOFF_NO_PEER);
     run_for(550);
     assert_int_equal(lab.messages, 1);
-    assert_int_equal(lab.message.result, HANDOFF_KNOWN);
+    assert_int_equal(lab.message.result, SHADOW_CLAIM);
     reply(HANDOFF_UNTRACKED); /* the peer has restarted */
     run_for(550);
-    assert_int_equal(lab.message.result, HANDOFF_UNTRACKED);
+    assert_int_equal(lab.message.result, SHADOW_KEEP);
     reply(HANDOFF_KNOWN);
     run_for(0);
     assert_int_equal(lab.releases, 0);
@@ -487,11 +486,11 @@ static void nothing_is_claimed_unless_the_entry_is_liberal(void **state)
     assert_int_equal(lab.messages, 0);
     lab.lookup = HANDOFF_OK;
     run_for(550);
-    assert_int_not_equal(lab.message.result, HANDOFF_KNOWN);
+    assert_int_not_equal(lab.message.result, SHADOW_CLAIM);
     reply(HANDOFF_KNOWN);
     lab.source_port = 2; /* the client's next connection */
     run_for(0);
-    assert_int_equal(lab.message.result, HANDOFF_UNCONFIRMED);
+    assert_int_equal(lab.message.result, SHADOW_KEEP);
 }
 
 static void only_connections_to_unlisted_pods_wait_for_any_peer(void **state)
@@ -531,7 +530,7 @@ static void a_late_reply_releases_nothing(void **state)
     claim_one();
     lab.now = mono_add(lab.now, NS_PER_SEC);
     reply(HANDOFF_KNOWN);
-    run_for(0);
+    run_for(550);
     assert_int_equal(lab.releases, 0);
     assert_int_equal(lab.messages, 1);
 }
@@ -569,16 +568,145 @@ static void each_tick_asks_for_the_next_one_while_a_message_is_under_way(void **
     }
 }
 
+static void ask_about_a_protected_one(void)
+{
+    protect_one();
+    assert_int_equal(shadow_entry_hurry(&lab.entry, &lab.message), HANDOFF_OK);
+    run_for(0);
+}
+
+static void each_reply_leads_to_its_step_in_each_state(void **state)
+{
+    enum { AT_ONCE = 0, SOON = 500, IN_PASS = PASS_MS };
+    static void (*const states[])(void) = {claim_one, open_one, ask_about_a_protected_one};
+    static const struct {
+        enum handoff_result reply;
+        enum handoff_step steps[3];
+        int ms[3];
+    } cases[] = {
+        {HANDOFF_UNTRACKED, {SHADOW_LOOK_UP, SHADOW_LOOK_UP, SHADOW_LOOK_UP}, {SOON, SOON, SOON}},
+        {HANDOFF_NO_PEER, {SHADOW_LOOSEN, SHADOW_LOOK_UP, SHADOW_LOOK_UP}, {SOON, SOON, SOON}},
+        {HANDOFF_UNCONFIRMED, {SHADOW_LOOSEN, SHADOW_LOOK_UP, SHADOW_LOOK_UP}, {AT_ONCE}},
+        {HANDOFF_OK, {SHADOW_REFRESH, SHADOW_REFRESH, SHADOW_REFRESH}, {AT_ONCE, IN_PASS, IN_PASS}},
+        {HANDOFF_KNOWN, {SHADOW_RELEASE, SHADOW_LOOSEN, SHADOW_LOOSEN}, {AT_ONCE}},
+        {HANDOFF_RETURNED,
+         {SHADOW_REFRESH, SHADOW_REFRESH, SHADOW_REFRESH},
+         {AT_ONCE, AT_ONCE, IN_PASS}},
+        {HANDOFF_CLOSED, {SHADOW_RELEASE, SHADOW_RELEASE, SHADOW_RELEASE}, {AT_ONCE}},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        for (size_t s = 0; s < ARRAY_SIZE(states); s++) {
+            int ms = 0;
+
+            restart();
+            states[s]();
+            if (cases[i].reply == HANDOFF_UNCONFIRMED)
+                lab.message.attempt = TOKEN + 2;
+            reply(cases[i].reply);
+            for (; ms <= PASS_MS && !asks(); ms += STEP_MS) {
+                lab.now = mono_add(lab.now, STEP_MS * NS_PER_MS);
+                (void)shadow_entry_tick(&lab.entry, lab.now);
+            }
+            assert_int_equal(ms, cases[i].ms[s]);
+            assert_int_equal(lab.work.step, cases[i].steps[s]);
+        }
+    }
+}
+
+static void an_entry_without_the_tag_inherits_no_token_or_claim(void **state)
+{
+    (void)state;
+    claim_one();
+    send_token();
+    lab.lookup = HANDOFF_UNCONFIRMED;
+    run_for(0);
+    assert_int_equal(lab.message.result, SHADOW_KEEP);
+    assert_int_equal(lab.message.attempt % 2, 0);
+}
+
+static void an_unverified_peer_gets_its_token_back_only_in_a_claim(void **state)
+{
+    (void)state;
+    lab.placement = HANDOFF_NO_PEER;
+    open_one();
+    send_token();
+    run_for(550);
+    assert_int_equal(lab.messages, 1);
+    assert_int_equal(lab.message.attempt % 2, 0);
+    reply(HANDOFF_KNOWN);
+    run_for(0);
+    send_token();
+    run_for(0);
+    assert_int_equal(lab.message.attempt, TOKEN);
+    reply(HANDOFF_RETURNED);
+    assert_int_equal(count_of(HANDOFF_NO_PEER), 1);
+}
+
+static void a_claim_is_repeated_for_more_than_ten_seconds(void **state)
+{
+    (void)state;
+    claim_one();
+    for (int i = 0; i < 24; i++) {
+        reply(HANDOFF_NO_PEER);
+        run_for(500);
+        assert_int_equal(lab.messages, 1);
+    }
+}
+
+static void the_fins_and_the_use_of_a_reply_reach_the_kernel(void **state)
+{
+    (void)state;
+    lab.fins = FIN_OF_CLIENT;
+    open_one();
+    assert_int_equal(lab.message.fins, FIN_OF_CLIENT);
+    lab.message.fins = FIN_OF_POD;
+    lab.message.is_unused = true;
+    reply(HANDOFF_KNOWN);
+    assert_true(asks() && lab.work.flows[0].is_unused);
+    assert_int_equal(lab.work.flows[0].fins, FIN_OF_POD);
+    answer();
+    assert_true(lab.message.is_unused);
+    shadow_entry_on_peer(&lab.entry, POD);
+    assert_true(asks());
+    assert_int_equal(lab.work.flows[0].fins, 0);
+}
+
+/* It does not repeat our attempt, so it may be about an earlier connection. */
+static void a_token_brings_no_fins(void **state)
+{
+    (void)state;
+    open_one();
+    lab.message.fins = FIN_OF_POD;
+    send_token();
+    assert_true(asks());
+    assert_int_equal(lab.work.flows[0].fins, 0);
+}
+
+static void a_leaving_speaker_waits_for_the_adoption_and_claims_nothing(void **state)
+{
+    (void)state;
+    ask_about_a_protected_one();
+    lab.entry.is_leaving = true;
+    run_for(1200);
+    assert_int_equal(shadow_entry_hurry(&lab.entry, &lab.message), HANDOFF_OK);
+    run_for(0);
+    reply(HANDOFF_KNOWN);
+    assert_false(asks());
+    assert_int_equal(shadow_entry_hurry(&lab.entry, &lab.message), HANDOFF_KNOWN);
+    assert_int_equal(look_up(), SHADOW_LOOK_UP);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
-static void an_entry_whose_source_is_gone_is_released_without_a_claim(void **state)
+static void a_closed_connection_is_released_without_a_claim(void **state)
 {
     (void)state;
     open_one();
     assert_true(shadow_entry_uses_source(&lab.entry, ip_v4(0xc6120001)));
     assert_false(shadow_entry_uses_source(&lab.entry, ip_v4(0xc6120002)));
-    lab.has_lost_source = true;
-    reply(HANDOFF_KNOWN);
+    reply(HANDOFF_CLOSED);
     run_for(0);
     assert_int_equal(lab.releases, 1);
     assert_int_equal(lab.messages, 0);
@@ -603,7 +731,7 @@ int main(void)
         TEST(a_connection_that_cannot_be_protected_is_counted_and_not_sent),
         TEST(old_connections_leave_half_of_the_window_to_new_ones),
         TEST(an_adopted_connection_is_claimed_with_a_token_and_protected_again),
-        TEST(an_entry_whose_source_is_gone_is_released_without_a_claim),
+        TEST(a_closed_connection_is_released_without_a_claim),
         TEST(a_claim_that_must_wait_is_repeated_and_releases_nothing),
         TEST(nothing_is_claimed_unless_the_entry_is_liberal),
         TEST(only_connections_to_unlisted_pods_wait_for_any_peer),
@@ -612,6 +740,13 @@ int main(void)
         TEST(a_failed_release_asks_the_peer_again),
         TEST(a_reply_for_a_forgotten_connection_is_ignored),
         TEST(each_tick_asks_for_the_next_one_while_a_message_is_under_way),
+        TEST(each_reply_leads_to_its_step_in_each_state),
+        TEST(an_entry_without_the_tag_inherits_no_token_or_claim),
+        TEST(an_unverified_peer_gets_its_token_back_only_in_a_claim),
+        TEST(a_claim_is_repeated_for_more_than_ten_seconds),
+        TEST(the_fins_and_the_use_of_a_reply_reach_the_kernel),
+        TEST(a_token_brings_no_fins),
+        TEST(a_leaving_speaker_waits_for_the_adoption_and_claims_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

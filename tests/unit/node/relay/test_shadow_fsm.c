@@ -22,7 +22,7 @@ enum { ENTRY = 1, POD = 2, PORTS = 6, CLIENTS = 9, MESSAGES_MAX = 4096, STEP_MS 
 /* What the two kernels know about one source port. The client 0 is nobody. */
 struct port {
     unsigned at_entry, at_pod;
-    bool has_tag, is_adopted;
+    bool has_tag, has_entry_tag, is_adopted;
     bool is_liberal; /* the entry node has made its entry so since the last adoption */
     int64_t syn_ms, renewed_ms;
 };
@@ -44,7 +44,7 @@ static struct lab {
     int64_t now_ms;
     uint64_t random;
     unsigned loss_percent, late_percent, stall_percent;
-    bool keeps_adopted; /* the Pod's node gives nothing back, like an earlier release */
+    bool keeps_adopted; /* the Pod's node can give nothing back */
     enum shadow_health health;
     enum handoff_result admission;
 } lab;
@@ -101,13 +101,6 @@ static enum handoff_result place(void *arg, struct handoff_flow *f, uint64_t *re
     return HANDOFF_OK;
 }
 
-static bool has_source(void *arg, struct ip ip)
-{
-    (void)arg;
-    (void)ip;
-    return true;
-}
-
 static bool is_keeper(void *arg, uint64_t peer)
 {
     (void)arg;
@@ -144,8 +137,8 @@ static enum handoff_result entry_kernel(enum handoff_step step, struct handoff_f
 {
     struct port *p = entry_port_of(client_of(f));
 
-    if (step == HANDOFF_RELEASE) {
-        if (p != NULL && p != &lab.ports[f->source.port])
+    if (step == SHADOW_RELEASE) {
+        if (p != NULL && (p != &lab.ports[f->source.port] || !p->has_entry_tag))
             return HANDOFF_NO_ANSWER;
         if (p != NULL && p->is_adopted)
             p->at_entry = 0;
@@ -154,10 +147,13 @@ static enum handoff_result entry_kernel(enum handoff_step step, struct handoff_f
     }
     if (p == NULL)
         return HANDOFF_UNTRACKED;
-    p->is_liberal |= f->result == HANDOFF_KNOWN && p == &lab.ports[f->source.port];
+    p->is_liberal |= step == SHADOW_LOOSEN && p->has_entry_tag;
     f->pod = (struct flow_end){ip_v4(0xc6336402), 8080};
     f->source = (struct flow_end){ip_v4(0xc6120001), (uint16_t)(p - lab.ports)};
-    return HANDOFF_OK;
+    if (p->has_entry_tag)
+        return HANDOFF_OK;
+    p->has_entry_tag = true;
+    return HANDOFF_UNCONFIRMED;
 }
 
 static enum handoff_result pod_kernel(enum handoff_step step, const struct handoff_flow *f)
@@ -165,8 +161,8 @@ static enum handoff_result pod_kernel(enum handoff_step step, const struct hando
     struct port *p = &lab.ports[f->source.port];
     const bool had_tag = p->has_tag;
 
-    if (p->is_adopted && p->at_pod == client_of(f) && step == SHADOW_TAG &&
-        f->result == HANDOFF_KNOWN && !lab.keeps_adopted) {
+    if (p->is_adopted && p->at_pod == client_of(f) && step == SHADOW_GIVE_BACK &&
+        !lab.keeps_adopted) {
         assert_true(p->at_entry == p->at_pod && p->is_liberal); /* otherwise it is reset */
         p->is_adopted = false;
         p->has_tag = true;
@@ -175,11 +171,12 @@ static enum handoff_result pod_kernel(enum handoff_step step, const struct hando
     if (p->is_adopted && p->at_pod == client_of(f)) {
         if (step == SHADOW_RENEW)
             p->renewed_ms = lab.now_ms;
-        return step == SHADOW_RENEW ? HANDOFF_OK
-               : step == SHADOW_TAG ? HANDOFF_KNOWN
-                                    : HANDOFF_UNTRACKED;
+        return step == SHADOW_ADOPT       ? HANDOFF_UNTRACKED
+               : step == SHADOW_GIVE_BACK ? HANDOFF_NO_BYPASS
+                                          : HANDOFF_KNOWN;
     }
-    if (p->is_adopted || p->at_pod == 0 || step == SHADOW_RENEW || (step != SHADOW_TAG && !had_tag))
+    if (p->is_adopted || p->at_pod == 0 || step == SHADOW_RENEW || step == SHADOW_RETIRE ||
+        (step != SHADOW_TAG && !had_tag))
         return HANDOFF_UNTRACKED;
     p->has_tag = true;
     if (step == SHADOW_ADOPT) {
@@ -212,8 +209,7 @@ static void run_kernel(unsigned node, struct shadow_work *w)
 
 static void start_entry(void)
 {
-    shadow_entry_init(&lab.entry,
-                      (struct shadow_entry_hooks){place, is_keeper, has_source, send_to, NULL},
+    shadow_entry_init(&lab.entry, (struct shadow_entry_hooks){place, is_keeper, send_to, NULL},
                       below(UINT32_MAX));
 }
 

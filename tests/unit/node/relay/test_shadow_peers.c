@@ -9,9 +9,12 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
+
+#define NOW ((struct mono){1000 * NS_PER_SEC})
 
 enum { ELM, FIR, NODES, LINKS = 2 };
 
@@ -22,7 +25,6 @@ static struct lab {
     struct relay_link link[LINKS], *items[LINKS];
     struct relay_links links;
     struct known_node fir;
-    bool is_isolated;
 } lab;
 
 static struct relay_peer *peer(size_t link, size_t node)
@@ -46,13 +48,14 @@ static unsigned changes(void)
 {
     unsigned changed = 0;
 
-    shadow_peers_read_keepers(&lab.peers, &lab.links, note_change, &changed);
+    (void)shadow_peers_read(&lab.peers, &(struct peer_states){0}, &lab.links, NOW, note_change,
+                            &changed);
     return changed;
 }
 
 static bool is_keeper(size_t node)
 {
-    return shadow_peers_is_keeper(&lab.peers, handoff_id_of(names[node]));
+    return shadow_peers_get(&lab.peers, handoff_id_of(names[node])).version != 0;
 }
 
 static int begin(void **state)
@@ -75,7 +78,7 @@ static int begin(void **state)
 static int end(void **state)
 {
     (void)state;
-    shadow_peers_done(&lab.peers);
+    free(lab.peers.items);
     return 0;
 }
 
@@ -93,7 +96,7 @@ static void a_new_epoch_is_reported_once(void **state)
     assert_true(is_keeper(ELM) && is_keeper(FIR));
 }
 
-static void a_keeper_needs_one_verified_link_and_each_return_is_reported(void **state)
+static void a_keeper_needs_no_verified_link_and_each_return_is_reported(void **state)
 {
     (void)state;
     peer(0, ELM)->is_verified = false;
@@ -101,7 +104,7 @@ static void a_keeper_needs_one_verified_link_and_each_return_is_reported(void **
     assert_true(is_keeper(ELM));
     peer(1, ELM)->is_verified = false;
     assert_int_equal(changes(), 1);
-    assert_false(is_keeper(ELM));
+    assert_true(is_keeper(ELM));
     assert_int_equal(changes(), 0);
     for (size_t i = 0; i < LINKS; i++) {
         peer(i, ELM)->is_verified = true;
@@ -128,21 +131,20 @@ static void a_keeper_needs_a_running_speaker_with_the_feature(void **state)
 }
 
 /* It would never release its entries. */
-static void a_peer_without_the_feature_is_unsure_until_it_has_it(void **state)
+static void a_peer_without_the_feature_is_foreign_until_it_has_it(void **state)
 {
     (void)state;
     set_epoch(FIR, 0);
     (void)changes();
-    assert_int_equal(shadow_peers_health(&lab.peers, handoff_id_of("fir")), SHADOW_PEER_UNSURE);
-    assert_int_equal(shadow_peers_health(&lab.peers, handoff_id_of("elm")), SHADOW_PEER_ALIVE);
+    assert_int_equal(shadow_peers_get(&lab.peers, handoff_id_of("fir")).health,
+                     SHADOW_PEER_FOREIGN);
+    assert_int_equal(shadow_peers_get(&lab.peers, handoff_id_of("elm")).health, SHADOW_PEER_ALIVE);
     set_epoch(FIR, 7);
     (void)changes();
-    assert_int_equal(shadow_peers_health(&lab.peers, handoff_id_of("fir")), SHADOW_PEER_ALIVE);
+    assert_int_equal(shadow_peers_get(&lab.peers, handoff_id_of("fir")).health, SHADOW_PEER_ALIVE);
 }
 
 /* --- health --- */
-
-#define NOW ((struct mono){1000 * NS_PER_SEC})
 
 static bool has_new_death(void)
 {
@@ -152,7 +154,7 @@ static bool has_new_death(void)
 
     lab.fir.name = name;
     (void)map_put_str(&states.peers, "fir", &lab.fir);
-    result = shadow_peers_read_health(&lab.peers, &states, lab.is_isolated, &lab.links, NOW);
+    result = shadow_peers_read(&lab.peers, &states, &lab.links, NOW, note_change, &(unsigned){0});
     map_done(&states.peers);
     return result;
 }
@@ -160,7 +162,7 @@ static bool has_new_death(void)
 static enum shadow_health health_of_fir(void)
 {
     (void)has_new_death();
-    return shadow_peers_health(&lab.peers, handoff_id_of("fir"));
+    return shadow_peers_get(&lab.peers, handoff_id_of("fir")).health;
 }
 
 static void each_death_is_reported_once(void **state)
@@ -191,24 +193,6 @@ static void a_shutdown_counts_as_a_death_but_a_restart_does_not(void **state)
     assert_int_equal(health_of_fir(), SHADOW_PEER_DEAD);
 }
 
-static void a_crash_counts_only_if_all_nodes_ask_that_one_last(void **state)
-{
-    (void)state;
-    peer(0, FIR)->member = RELAY_MEMBER_CRASHED;
-    peer(0, FIR)->gives_back = true;
-    assert_int_equal(health_of_fir(), SHADOW_PEER_UNSURE);
-    peer(0, ELM)->member = RELAY_MEMBER_DEAD;
-    assert_int_equal(health_of_fir(), SHADOW_PEER_DEAD);
-    peer(0, ELM)->member = RELAY_MEMBER_ALIVE;
-    peer(0, ELM)->gives_back = true;
-    assert_int_equal(health_of_fir(), SHADOW_PEER_DEAD);
-    lab.is_isolated = true;
-    assert_int_equal(health_of_fir(), SHADOW_PEER_UNSURE);
-    lab.is_isolated = false;
-    peer(0, FIR)->member = RELAY_MEMBER_NO_SPEAKER;
-    assert_int_equal(health_of_fir(), SHADOW_PEER_UNSURE);
-}
-
 static void a_peer_is_alive_once_it_has_been_back_and_passed_a_test_on_each_link(void **state)
 {
     struct relay_peer *p = peer(1, FIR);
@@ -230,6 +214,31 @@ static void a_peer_is_alive_once_it_has_been_back_and_passed_a_test_on_each_link
     }
 }
 
+static void a_crash_is_no_death(void **state)
+{
+    (void)state;
+    peer(0, FIR)->member = peer(1, FIR)->member = RELAY_MEMBER_NO_SPEAKER;
+    assert_int_equal(health_of_fir(), SHADOW_PEER_UNSURE);
+}
+
+static void a_dead_peer_without_the_feature_keeps_its_connections(void **state)
+{
+    (void)state;
+    set_epoch(FIR, 0);
+    lab.fir.is_watched = true;
+    lab.fir.health.state = PEER_DEAD;
+    assert_false(has_new_death());
+}
+
+static void a_keeper_that_the_links_forget_is_reported_once(void **state)
+{
+    (void)state;
+    lab.link[0].fsm.count = lab.link[1].fsm.count = 1;
+    assert_int_equal(changes(), 10);
+    assert_int_equal(changes(), 0);
+    assert_false(is_keeper(FIR));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 static void lost_entries_count_as_a_death_while_the_peer_says_so(void **state)
@@ -245,14 +254,16 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_new_epoch_is_reported_once),
-        TEST(a_keeper_needs_one_verified_link_and_each_return_is_reported),
+        TEST(a_keeper_needs_no_verified_link_and_each_return_is_reported),
         TEST(a_keeper_needs_a_running_speaker_with_the_feature),
-        TEST(a_peer_without_the_feature_is_unsure_until_it_has_it),
+        TEST(a_peer_without_the_feature_is_foreign_until_it_has_it),
         TEST(each_death_is_reported_once),
         TEST(a_shutdown_counts_as_a_death_but_a_restart_does_not),
         TEST(lost_entries_count_as_a_death_while_the_peer_says_so),
-        TEST(a_crash_counts_only_if_all_nodes_ask_that_one_last),
         TEST(a_peer_is_alive_once_it_has_been_back_and_passed_a_test_on_each_link),
+        TEST(a_crash_is_no_death),
+        TEST(a_dead_peer_without_the_feature_keeps_its_connections),
+        TEST(a_keeper_that_the_links_forget_is_reported_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -103,7 +103,9 @@ static size_t work(enum handoff_step step, enum handoff_result result)
     while (asks()) {
         count += lab.work.step == step ? lab.work.count : 0;
         assert_true(count <= 10 * (size_t)MANY);
-        answer(lab.work.step == step ? result : HANDOFF_OK);
+        answer(lab.work.step == step                                             ? result
+               : lab.work.step == SHADOW_RENEW || lab.work.step == SHADOW_RETIRE ? HANDOFF_KNOWN
+                                                                                 : HANDOFF_OK);
     }
     return count;
 }
@@ -246,6 +248,7 @@ static void a_shadow_outlasts_the_listing_of_its_pod_and_its_peers_restart(void 
     assert_int_equal(work(SHADOW_TAG, HANDOFF_OK), 1);
     assert_reply(ENTRY, flow(1, 1), HANDOFF_OK);
     hear(ENTRY, flow(2, 1));
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_OK), 0);
     assert_reply(ENTRY, flow(2, 1), HANDOFF_NO_ENDPOINT);
     assert_int_equal(adoptions_at_death(ENTRY), 1);
 }
@@ -343,7 +346,7 @@ static void a_rejected_adoption_is_tried_three_times_and_counted_once(void **sta
     assert_int_equal(work_for(60, SHADOW_ADOPT, HANDOFF_KERNEL), 3);
     assert_int_equal(lab.pod.failures, 1);
     assert_int_equal(lab.pod.adoptions, 0);
-    assert_int_equal(work_for(60, SHADOW_RENEW, HANDOFF_OK), 0);
+    assert_int_equal(work_for(60, SHADOW_RENEW, HANDOFF_KNOWN), 0);
 }
 
 static void a_closed_connection_is_neither_adopted_nor_a_failure(void **state)
@@ -353,7 +356,7 @@ static void a_closed_connection_is_neither_adopted_nor_a_failure(void **state)
     declare(ENTRY, SHADOW_PEER_DEAD);
     assert_int_equal(work(SHADOW_ADOPT, HANDOFF_UNTRACKED), 1);
     assert_int_equal(lab.pod.failures + lab.pod.adoptions, 0);
-    assert_int_equal(work_for(60, SHADOW_RENEW, HANDOFF_OK), 0);
+    assert_int_equal(work_for(60, SHADOW_RENEW, HANDOFF_KNOWN), 0);
 }
 
 static void a_large_adoption_comes_in_batches_and_can_stop_between_them(void **state)
@@ -392,21 +395,21 @@ static void adoptions_come_first_and_renewals_before_tags(void **state)
 
 /* --- after an adoption --- */
 
-static void renewals_go_on_until_the_peer_has_been_alive_for_a_minute(void **state)
+static void renewals_go_on_until_the_peer_has_had_time_for_a_claim(void **state)
 {
     (void)state;
     lab.pod.renew_ns = 5 * NS_PER_SEC;
     (void)adopt_one();
-    assert_int_equal(work_for(300, SHADOW_RENEW, HANDOFF_OK), 60);
+    assert_int_equal(work_for(300, SHADOW_RENEW, HANDOFF_KNOWN), 60);
     lab.health[ENTRY] = SHADOW_PEER_ALIVE;
-    assert_int_equal(work_for(50, SHADOW_RENEW, HANDOFF_OK), 10);
+    assert_int_equal(work_for(10, SHADOW_RENEW, HANDOFF_KNOWN), 2);
     lab.health[ENTRY] = SHADOW_PEER_UNSURE;
-    assert_int_equal(work_for(300, SHADOW_RENEW, HANDOFF_OK), 60);
+    assert_int_equal(work_for(300, SHADOW_RENEW, HANDOFF_KNOWN), 60);
     lab.health[ENTRY] = SHADOW_PEER_ALIVE;
-    assert_in_range(work_for(300, SHADOW_RENEW, HANDOFF_OK), 13, 14);
+    assert_int_equal(work_for(300, SHADOW_RENEW, HANDOFF_KNOWN), 3);
 }
 
-static void the_minute_also_holds_if_the_peer_is_back_at_once(void **state)
+static void that_time_also_holds_if_the_peer_is_back_at_once(void **state)
 {
     (void)state;
     (void)protect(ENTRY, flow(1, 1));
@@ -414,31 +417,24 @@ static void the_minute_also_holds_if_the_peer_is_back_at_once(void **state)
     assert_true(asks());
     lab.health[ENTRY] = SHADOW_PEER_ALIVE;
     answer(HANDOFF_OK);
-    assert_in_range(work_for(300, SHADOW_RENEW, HANDOFF_OK), 5, 6);
+    assert_int_equal(work_for(300, SHADOW_RENEW, HANDOFF_KNOWN), 1);
 }
 
-static enum handoff_result next_renewal(void)
+static void an_adoption_retires_once_its_peer_is_back_and_does_not_ask(void **state)
 {
-    enum handoff_result result;
+    const struct handoff_flow f = adopt_one();
 
-    lab.now = mono_add(lab.now, SHADOW_PASS_NS);
-    assert_true(asks() && lab.work.step == SHADOW_RENEW);
-    result = lab.work.flows[0].result;
-    answer(HANDOFF_OK);
-    return result;
-}
-
-static void a_renewal_says_whether_the_peer_has_had_time_for_a_claim(void **state)
-{
     (void)state;
-    lab.pod.renew_ns = 75 * NS_PER_SEC;
-    (void)adopt_one();
-    assert_int_equal(next_renewal(), HANDOFF_OK);
+    assert_int_equal(work_for(60, SHADOW_RETIRE, HANDOFF_KNOWN), 0);
     lab.health[ENTRY] = SHADOW_PEER_ALIVE;
-    assert_int_equal(next_renewal(), HANDOFF_OK);
-    assert_int_equal(next_renewal(), HANDOFF_KNOWN);
-    lab.health[ENTRY] = SHADOW_PEER_UNSURE;
-    assert_int_equal(next_renewal(), HANDOFF_OK);
+    for (int i = 0; i < 5; i++) {
+        assert_int_equal(work_for(15, SHADOW_RETIRE, HANDOFF_KNOWN), 0);
+        hear(ENTRY, f);
+        assert_int_equal(work(SHADOW_TAG, HANDOFF_KNOWN), 1);
+    }
+    assert_int_equal(work_for(60, SHADOW_RETIRE, HANDOFF_KERNEL), 3);
+    assert_int_equal(work_for(60, SHADOW_RETIRE, HANDOFF_KNOWN), 1);
+    assert_int_equal(lab.pod.adopted.records.count, 0);
 }
 
 static void renewals_end_with_the_connection_but_not_with_an_error(void **state)
@@ -449,14 +445,15 @@ static void renewals_end_with_the_connection_but_not_with_an_error(void **state)
     assert_int_equal(work_for(60, SHADOW_RENEW, HANDOFF_UNTRACKED), 1);
 }
 
-static void a_clients_next_adopted_connection_replaces_the_record(void **state)
+static void a_clients_next_adopted_connection_outlasts_the_first_record(void **state)
 {
     (void)state;
     (void)adopt_one();
     (void)protect(OTHER, flow(1, 2));
     assert_int_equal(adoptions_at_death(OTHER), 1);
     lab.health[ENTRY] = SHADOW_PEER_ALIVE;
-    assert_int_equal(work_for(300, SHADOW_RENEW, HANDOFF_OK), 20);
+    assert_int_equal(work_for(30, SHADOW_RETIRE, HANDOFF_CLOSED), 1);
+    assert_int_equal(work_for(300, SHADOW_RENEW, HANDOFF_KNOWN), 20);
 }
 
 static void a_returning_peer_learns_of_the_adoption_even_without_a_bypass(void **state)
@@ -470,8 +467,8 @@ static void a_returning_peer_learns_of_the_adoption_even_without_a_bypass(void *
     assert_int_equal(work(SHADOW_TAG, HANDOFF_KNOWN), 1);
     assert_reply(ENTRY, f, HANDOFF_KNOWN);
     hear(ENTRY, f);
-    assert_int_equal(work(SHADOW_TAG, HANDOFF_UNTRACKED), 1);
-    assert_reply(ENTRY, f, HANDOFF_KNOWN);
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_NO_BYPASS), 1);
+    assert_reply(ENTRY, f, HANDOFF_CLOSED);
 }
 
 static void no_other_connection_of_the_client_counts_as_adopted(void **state)
@@ -491,7 +488,7 @@ static void no_other_connection_of_the_client_counts_as_adopted(void **state)
 
 static struct handoff_flow as_claim(struct handoff_flow f)
 {
-    f.result = HANDOFF_KNOWN;
+    f.result = SHADOW_CLAIM;
     return f;
 }
 
@@ -500,9 +497,9 @@ static struct handoff_flow claim(struct handoff_flow f)
 {
     lab.health[ENTRY] = SHADOW_PEER_ALIVE;
     hear(ENTRY, as_claim(f));
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_KNOWN), 1);
     assert_reply(ENTRY, f, HANDOFF_UNCONFIRMED);
     assert_int_not_equal(lab.reply.attempt, f.attempt);
-    assert_int_equal(work(SHADOW_TAG, HANDOFF_OK), 0);
     return as_claim(lab.reply);
 }
 
@@ -510,8 +507,7 @@ static void ask_to_give_back(struct handoff_flow f)
 {
     hear(ENTRY, f);
     assert_true(asks());
-    assert_int_equal(lab.work.step, SHADOW_TAG);
-    assert_int_equal(lab.work.flows[0].result, HANDOFF_KNOWN);
+    assert_int_equal(lab.work.step, SHADOW_GIVE_BACK);
 }
 
 static void a_connection_that_is_given_back_is_protected_at_once(void **state)
@@ -520,12 +516,13 @@ static void a_connection_that_is_given_back_is_protected_at_once(void **state)
 
     (void)state;
     ask_to_give_back(f);
-    answer(HANDOFF_RETURNED_IDLE);
-    assert_reply(ENTRY, f, HANDOFF_RETURNED_IDLE);
-    hear(ENTRY, f); /* the reply was lost */
+    answer(HANDOFF_RETURNED);
     assert_reply(ENTRY, f, HANDOFF_RETURNED);
+    hear(ENTRY, f); /* the reply was lost */
+    assert_int_equal(work(SHADOW_GIVE_BACK, HANDOFF_OK), 0);
+    assert_reply(ENTRY, f, HANDOFF_OK);
     assert_int_equal(lab.pod.returns, 1);
-    assert_int_equal(work_for(60, SHADOW_RENEW, HANDOFF_OK), 0);
+    assert_int_equal(work_for(60, SHADOW_RENEW, HANDOFF_KNOWN), 0);
     assert_int_equal(adoptions_at_death(ENTRY), 1);
 }
 
@@ -544,14 +541,16 @@ static void only_a_live_entry_node_gets_its_own_connection_back(void **state)
 
     (void)state;
     hear(OTHER, f);
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_UNTRACKED), 1);
     assert_reply(OTHER, f, HANDOFF_UNTRACKED);
     lab.health[ENTRY] = SHADOW_PEER_UNSURE;
     hear(ENTRY, f);
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_KNOWN), 1);
     assert_reply(ENTRY, f, HANDOFF_NO_PEER);
     (void)offer(ENTRY, flow(2, 2), HANDOFF_UNCONFIRMED);
     hear(ENTRY, as_claim(flow(2, 2)));
-    assert_reply(ENTRY, flow(2, 2), HANDOFF_UNTRACKED);
-    assert_int_equal(work(SHADOW_TAG, HANDOFF_OK), 0);
+    assert_int_equal(work(SHADOW_GIVE_BACK, HANDOFF_OK), 0);
+    assert_reply(ENTRY, flow(2, 2), HANDOFF_UNCONFIRMED);
 }
 
 static void a_token_ends_after_a_second_and_with_the_next_adoption(void **state)
@@ -575,7 +574,7 @@ static void a_shadow_is_no_claim_whatever_its_result(void **state)
     f.result = HANDOFF_KERNEL;
     hear(ENTRY, f);
     assert_true(asks());
-    assert_int_equal(lab.work.flows[0].result, HANDOFF_UNCONFIRMED);
+    assert_int_equal(lab.work.step, SHADOW_TAG);
 }
 
 static void a_new_speaker_gives_back_what_its_predecessor_has_adopted(void **state)
@@ -603,12 +602,125 @@ static void a_give_back_replaces_the_shadow_of_another_client(void **state)
 
     (void)state;
     (void)protect(ENTRY, flow(2, 1));
-    ask_to_give_back(f);
+    ask_to_give_back(claim(f));
     answer(HANDOFF_RETURNED);
     declare(ENTRY, SHADOW_PEER_DEAD);
     assert_true(asks());
     assert_int_equal(lab.work.count, 1);
     assert_true(handoff_flow_is_same(&lab.work.flows[0], &f));
+}
+
+/* --- the states --- */
+
+enum state { NONE, TAGGED, CONFIRMED, ADOPTED, ENDED, STATES };
+
+static void ask_and_find(enum handoff_result found)
+{
+    hear(ENTRY, flow(1, 1));
+    assert_true(asks());
+    answer(found);
+}
+
+static void reach(enum state s)
+{
+    (void)end(NULL);
+    (void)begin(NULL);
+    assert_false(asks());
+    if (s == CONFIRMED)
+        (void)protect(ENTRY, flow(1, 1));
+    else if (s != NONE)
+        ask_and_find(s == TAGGED    ? HANDOFF_UNCONFIRMED
+                     : s == ADOPTED ? HANDOFF_KNOWN
+                                    : HANDOFF_CLOSED);
+}
+
+static void the_state_follows_conntrack(void **state)
+{
+    static const enum handoff_result replies[STATES] = {HANDOFF_UNTRACKED, HANDOFF_UNCONFIRMED,
+                                                        HANDOFF_OK, HANDOFF_KNOWN, HANDOFF_CLOSED};
+    static const struct {
+        enum handoff_result found;
+        enum state next[STATES];
+    } cases[] = {
+        {HANDOFF_UNTRACKED, {NONE, NONE, NONE, NONE, NONE}},
+        {HANDOFF_UNCONFIRMED, {TAGGED, TAGGED, TAGGED, TAGGED, TAGGED}},
+        {HANDOFF_OK, {TAGGED, TAGGED, CONFIRMED, TAGGED, TAGGED}},
+        {HANDOFF_KNOWN, {ADOPTED, ADOPTED, ADOPTED, ADOPTED, ADOPTED}},
+        {HANDOFF_CLOSED, {ENDED, ENDED, ENDED, ENDED, ENDED}},
+        {HANDOFF_NO_BYPASS, {NONE, NONE, NONE, ENDED, ENDED}},
+        {HANDOFF_KERNEL, {NONE, NONE, NONE, ADOPTED, ENDED}},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+        for (enum state s = NONE; s < STATES; s++) {
+            const enum state next = cases[i].next[s];
+
+            reach(s);
+            ask_and_find(cases[i].found);
+            assert_reply(ENTRY, flow(1, 1),
+                         cases[i].found == HANDOFF_KERNEL ? HANDOFF_KERNEL : replies[next]);
+            assert_int_equal(lab.pod.kept.records.count + lab.pod.adopted.records.count,
+                             next != NONE);
+            assert_int_equal(
+                (next < ADOPTED ? &lab.pod.kept : &lab.pod.adopted)->results[replies[next]],
+                next != NONE);
+        }
+    }
+}
+
+static void a_refusal_ends_a_shadow_but_hides_no_adoption(void **state)
+{
+    (void)state;
+    reach(CONFIRMED);
+    lab.admission = HANDOFF_NO_PEER;
+    ask_and_find(HANDOFF_OK);
+    assert_reply(ENTRY, flow(1, 1), HANDOFF_NO_PEER);
+    assert_int_equal(lab.pod.kept.records.count, 0);
+    hear(ENTRY, as_claim(flow(1, 1)));
+    assert_int_equal(work(SHADOW_VERIFY, HANDOFF_OK), 1);
+    assert_reply(ENTRY, flow(1, 1), HANDOFF_UNTRACKED);
+    ask_and_find(HANDOFF_KNOWN);
+    assert_reply(ENTRY, flow(1, 1), HANDOFF_KNOWN);
+}
+
+static void a_give_back_that_was_put_off_needs_a_new_token(void **state)
+{
+    const struct handoff_flow f = claim(adopt_one());
+
+    (void)state;
+    ask_to_give_back(f);
+    answer(HANDOFF_KNOWN);
+    assert_reply(ENTRY, f, HANDOFF_UNCONFIRMED);
+    assert_int_not_equal(lab.reply.attempt, f.attempt);
+}
+
+static void a_shadow_follows_the_next_hop_and_stores_no_fins(void **state)
+{
+    struct handoff_flow f = protect(ENTRY, flow(1, 1));
+
+    (void)state;
+    f.via = f.client.ip;
+    f.fins = FIN_OF_CLIENT;
+    hear(ENTRY, f);
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_OK), 1);
+    declare(ENTRY, SHADOW_PEER_DEAD);
+    assert_true(asks() && ip_eq(lab.work.flows[0].via, f.via));
+    assert_int_equal(lab.work.flows[0].fins, 0);
+}
+
+static void a_claim_that_waits_for_the_kernel_ends_with_the_next_adoption(void **state)
+{
+    const struct handoff_flow f = claim(adopt_one());
+
+    (void)state;
+    ask_to_give_back(f);
+    hear(ENTRY, f); /* a repetition */
+    declare(ENTRY, SHADOW_PEER_DEAD);
+    answer(HANDOFF_RETURNED);
+    assert_true(asks() && lab.work.step == SHADOW_ADOPT);
+    answer(HANDOFF_OK);
+    assert_int_equal(work(SHADOW_GIVE_BACK, HANDOFF_RETURNED), 0);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -634,11 +746,11 @@ int main(void)
         TEST(a_closed_connection_is_neither_adopted_nor_a_failure),
         TEST(a_large_adoption_comes_in_batches_and_can_stop_between_them),
         TEST(adoptions_come_first_and_renewals_before_tags),
-        TEST(renewals_go_on_until_the_peer_has_been_alive_for_a_minute),
-        TEST(the_minute_also_holds_if_the_peer_is_back_at_once),
-        TEST(a_renewal_says_whether_the_peer_has_had_time_for_a_claim),
+        TEST(renewals_go_on_until_the_peer_has_had_time_for_a_claim),
+        TEST(that_time_also_holds_if_the_peer_is_back_at_once),
+        TEST(an_adoption_retires_once_its_peer_is_back_and_does_not_ask),
         TEST(renewals_end_with_the_connection_but_not_with_an_error),
-        TEST(a_clients_next_adopted_connection_replaces_the_record),
+        TEST(a_clients_next_adopted_connection_outlasts_the_first_record),
         TEST(a_returning_peer_learns_of_the_adoption_even_without_a_bypass),
         TEST(no_other_connection_of_the_client_counts_as_adopted),
         TEST(a_connection_that_is_given_back_is_protected_at_once),
@@ -649,6 +761,11 @@ int main(void)
         TEST(a_new_speaker_gives_back_what_its_predecessor_has_adopted),
         TEST(a_repeated_shadow_does_not_end_the_token),
         TEST(a_give_back_replaces_the_shadow_of_another_client),
+        TEST(the_state_follows_conntrack),
+        TEST(a_refusal_ends_a_shadow_but_hides_no_adoption),
+        TEST(a_give_back_that_was_put_off_needs_a_new_token),
+        TEST(a_shadow_follows_the_next_hop_and_stores_no_fins),
+        TEST(a_claim_that_waits_for_the_kernel_ends_with_the_next_adoption),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
