@@ -30,7 +30,7 @@ foreach file : ['announce/node', 'bfd/fake_bfd_socket', 'bgp/bgp_fsm_script', 'b
     'controller/world', 'decide/fixture', 'ipam/builder', 'kube/fake_client', 'kube/fake_server', 'kube/fake_writes',
     'l2/fake_responders', 'gossip/gossip_sim', 'heartbeat/heartbeat_sim', 'net/fake_addr_filter', 'net/fake_clock',
     'net/fake_interfaces', 'net/fake_packet', 'net/fake_privileges', 'rules/fake_return_path', 'net/fake_tcp', 'peering/bench',
-    'conntrack/conntrack_lab',
+    'conntrack/conntrack_lab', 'relay/model_conntrack', 'relay/model_events', 'relay/model_speakers', 'relay/model_traffic',
     'peering/bgp_stage', 'peering/fake_ra_socket', 'probe/fake_hosts', 'membership/fake_kernel_probes',
     'speaker/bench', 'speaker/owner_sim', 'speaker/router']
   path = folder_of[file.split('/')[0]] / file.split('/')[1] + '.c'
@@ -62,6 +62,8 @@ speaker_bench = [whole['speaker/bench'], whole['kube/fake_server'], whole['l2/fa
   # Its event_base_dispatch takes precedence over that of a static libevent, too.
   declare_dependency(link_args: '-Wl,--allow-multiple-definition')]
 speaker_router = [whole['speaker/router'], fake_routers, rib_message]
+relay_model = [whole['relay/model_conntrack'], whole['relay/model_events'], whole['relay/model_speakers'], whole['relay/model_traffic'],
+  declare_dependency(link_args: '-Wl,--allow-multiple-definition'), relay, conntrack]
 
 wrapped_netlink = declare_dependency(link_args:
   '-Wl,--wrap=mnl_socket_sendto,--wrap=mnl_socket_recvfrom,--wrap=mnl_socket_get_fd')
@@ -95,9 +97,11 @@ foreach name, entry : {
   'monitor/monitor': [fake_hosts, monitor],
   'monitor/reachability_fsm': [monitor],
   'monitor/reachability_wire': [monitor],
+  'relay/every_order': [relay_model],
   'relay/handoff_checks': [wrapped_surroundings, fake_clock, relay],
   'relay/handoff_fsm': [relay],
   'relay/handoff_pace_fsm': [relay],
+  'relay/model_conntrack': [whole['relay/model_conntrack'], conntrack_lab, conntrack],
   'relay/proxy_rules_fsm': [relay],
   'relay/relay_buckets': [relay],
   'relay/relay_fsm': [relay],
@@ -109,6 +113,7 @@ foreach name, entry : {
   'relay/shadow_pod_fsm': [relay],
   'relay/shadow_table': [relay],
   'relay/shadow_tag': [relay],
+  'relay/shadows': [relay_model],
   'monitor/service_sample': [monitor],
   'status/bgp_reply': [peering_bench, decide_fixture, status],
   'monitor/conflict_probes': [fake_hosts, monitor],
@@ -395,6 +400,10 @@ foreach name, entry : {
     quick_programs += program
   endif
   test(name, run_tap, args: program, suite: ['unit'] + suites, protocol: 'tap', timeout: 120, env: tap_env)
+  if name == 'relay/every_order'
+    test(name + '_deeper', run_tap, args: program, suite: ['unit', 'long'], protocol: 'tap', timeout: 120,
+      env: tap_env + {'ORDER_EVENTS': '3'})
+  endif
   if name == 'kube/kube_exec'
     test(name + '_old_kernel', find_program('/usr/bin/python3', 'python3'), suite: ['unit', 'quick'],
       args: [meson.project_source_root() / 'tests/lab/old_kernel.py', program])
