@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A rolling upgrade from each release with connection forwarding, and its rollback."""
+import socket
 import time
 
 import pytest
@@ -120,6 +121,25 @@ def test_connections_are_adopted_and_given_back_beside_the_latest_release(net, o
             site.mend("oak")
             until(lambda: entries(site, "fir") == 0, 3 * PATIENCE, "fir has given the connections back")
         assert broken(connections, 20000) == 0
+
+
+@pytest.mark.parametrize("old", NODES)
+def test_half_closed_connections_survive_a_shutdown_beside_the_latest_release(net, old):
+    """That release would reject a message that mentions a FIN."""
+    with Spread(net, NODES, ["fir"]) as site:
+        for name in NODES:
+            site.start(name, program=str(program_of("1a29b0bf")) if name == old else binary())
+        site.until_active()
+        connections = site.open_through("oak", 2)
+        for client, _ in connections:
+            client.shutdown(socket.SHUT_WR)
+        until_counts(site, protected=len(connections))
+        site.stop("oak")
+        die(site)
+        for client, server in connections:
+            server.sendall(bytes(50000))
+            server.close()
+            assert client.makefile("rb").read() == bytes(50000)
 
 
 def test_the_earlier_release_finds_all_peers_in_the_kernel(net):
