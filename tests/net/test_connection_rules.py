@@ -10,7 +10,7 @@ from lab import lan, netns
 from lab.folder import NODES, PATIENCE, pool, service
 from lab.forwarding import VIPS, Counter, broken
 from lab.netns import until
-from lab.spread import Spread, die, drop, entries, pass_again, protected, until_counts
+from lab.spread import Spread, die, drop, entries, flush_conntrack, pass_again, protected, until_counts
 
 
 @pytest.fixture
@@ -72,6 +72,23 @@ def test_a_closed_entry_does_not_capture_the_next_connection(site):
     assert (states(site, "fir"), syns()) == ([], len(later))
     site.steer("fir")
     assert broken(later) == 0
+
+
+def test_an_earlier_connection_does_not_swallow_the_close_of_a_later_one(site):
+    """The node that has served the earlier connection is asked first, and its conntrack finds a lone FIN invalid."""
+    for k, (earlier, later) in enumerate([("oak", "fir"), ("fir", "oak")]):
+        site.steer(earlier)
+        first = site.connect(VIPS[0], port=5001 + k)
+        site.steer("elm")
+        assert broken([first]) == 0
+        close(first)
+        time.sleep(0.2)
+        flush_conntrack(site, earlier)
+        site.steer(later)
+        client, server = site.connect(VIPS[0], port=5001 + k)
+        site.steer("elm")
+        client.shutdown(socket.SHUT_WR)
+        assert server.recv(1) == b""
 
 
 def test_connections_return_although_the_tests_fail(site):

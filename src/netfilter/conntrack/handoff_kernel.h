@@ -13,7 +13,7 @@ struct handoff_flow handoff_describe(const struct tcp_entry *e, const struct ret
 int handoff_freeze(struct mnl_socket *nl, const char *owner, const struct handoff_request *q,
                    const struct tcp_entry *entries);
 /* Removes the flows with that result from the sets of served connections. The relay
- * would otherwise drop their invalid packets, such as a lone FIN. */
+ * would otherwise drop their invalid packets. */
 void handoff_forget_served(struct mnl_socket *nl, const char *owner,
                            const struct handoff_request *q, enum handoff_result with);
 

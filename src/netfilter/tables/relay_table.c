@@ -324,8 +324,10 @@ static void put_classify(struct nft_batch *b, const struct relay_table *t)
     nft_go(b, NFT_GOTO, "forget");
 
     /* A packet outside the TCP window looks unknown. If we said so, the asking node would reset a
-     * healthy connection. */
+     * healthy connection. But a FIN or a reset is also invalid if it belongs to a later connection
+     * on another node, and only a node with IPVS would answer a FIN. */
     nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
+    relay_if_flags(b, t->has_ipvs ? TCP_RST : TCP_RST | TCP_FIN, 0);
     relay_load_flow(b, t);
     nft_if_in(b, RELAY_SERVED_SET);
     relay_note_moved(b, t); /* the entry may be that of a closed connection with the same ports */
