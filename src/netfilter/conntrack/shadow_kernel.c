@@ -51,6 +51,9 @@ static enum handoff_result look_up(const struct job *j, struct handoff_flow *f)
     struct tcp_entry e;
     const int r = tcp_entry_find(j->nl, f->client, f->service, &e);
 
+    /* A reset or a new handshake proves the end, whereas a missing entry may have been lost. */
+    f->fins =
+        e.state == TCP_CONNTRACK_CLOSE || e.state == TCP_CONNTRACK_SYN_SENT ? FINS_OF_BOTH : 0;
     if (r < 0 || !flow_end_eq(e.from, f->client))
         return r < 0 && r != -ENOENT ? HANDOFF_KERNEL : HANDOFF_UNTRACKED;
     if (e.is_liberal)
@@ -88,6 +91,8 @@ static enum handoff_result verify(const struct job *j, struct handoff_flow *f)
         return HANDOFF_OK;
     }
     adoption = adoption_inspect(j->nl, f, &a);
+    if (own.is_closed && own.tag == j->request->tag) /* the entry node may have missed a FIN */
+        f->fins = FINS_OF_BOTH;
     if (!has_own || j->request->step != SHADOW_TAG)
         return has_own ? HANDOFF_UNTRACKED : adoption;
     /* The client has connected again, so an entry that we have made for its port has missed the

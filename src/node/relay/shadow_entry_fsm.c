@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "relay/shadow_entry_fsm.h"
 
+#include "base/macro.h"
+
 #define REPEAT_NS (200 * NS_PER_MS)
 #define REPLY_NS NS_PER_SEC /* after that, the lookup is too old for a release */
 #define RETRY_NS (500 * NS_PER_MS)
 #define SAME_SYN_NS (100 * NS_PER_MS) /* the kernel reports an age, a little late */
 
 enum {
+    ENDED_MAX = 1024,
     WINDOW = 256, /* connections under way. Their messages fit into a socket's default buffer. */
     TRIES = 8,    /* lookups, until a failed connection waits for the next pass */
     CLAIM_TRIES = 30, /* the same for a claim, which can take 10 s */
@@ -68,6 +71,7 @@ void shadow_entry_init(struct shadow_entry *e, struct shadow_entry_hooks hooks, 
 void shadow_entry_done(struct shadow_entry *e)
 {
     shadow_table_done(&e->table);
+    shadow_work_done(&e->ended);
     for (size_t i = 0; i < SHADOW_ENTRY_STATES; i++)
         shadow_work_done(&e->due[i]);
 }
@@ -76,10 +80,41 @@ void shadow_entry_done(struct shadow_entry *e)
 static void start_over(struct shadow_entry *e, struct shadow *s, struct handoff_flow *f)
 {
     f->attempt = e->attempt += 2;
+    f->fins = 0; /* they may be those of an earlier connection */
     f->result = HANDOFF_UNCONFIRMED;
     s->state = ASKING;
     s->tries = 0;
     shadow_set_flow(&e->table, s, f);
+}
+
+/* A peer that has been away may have missed a reset. It would adopt the dead connection, and
+ * capture the client's next one. */
+static void note_end(struct shadow_entry *e, const struct shadow *s)
+{
+    struct handoff_flow f = shadow_flow(s);
+
+    f.fins = FINS_OF_BOTH;
+    f.result = SHADOW_KEEP;
+    if (s->peer == 0 || s->state == PROTECTED)
+        return;
+    if (e->hooks.is_keeper(e->hooks.arg, s->peer)) {
+        e->hooks.send(e->hooks.arg, s->peer, &f);
+        return;
+    }
+    e->ended.count %= ENDED_MAX; /* that peer may never return */
+    shadow_work_add(&e->ended, (struct shadow_cause){.peer = s->peer}, &f);
+}
+
+static void tell_ends(struct shadow_entry *e)
+{
+    CLEANUP(shadow_work_done) struct shadow_work all = TAKE_STRUCT(e->ended);
+
+    for (size_t i = 0; i < all.count; i++) {
+        if (e->hooks.is_keeper(e->hooks.arg, all.causes[i].peer))
+            e->hooks.send(e->hooks.arg, all.causes[i].peer, &all.flows[i]);
+        else
+            shadow_work_add(&e->ended, all.causes[i], &all.flows[i]);
+    }
 }
 
 bool shadow_entry_on_opened(struct shadow_entry *e, const struct handoff_flow *f, struct mono syn)
@@ -93,7 +128,10 @@ bool shadow_entry_on_opened(struct shadow_entry *e, const struct handoff_flow *f
     if (s == NULL)
         return false;
     s->syn_at = syn;
-    s->peer = 0;
+    if (s->peer != 0 && s->state != PROTECTED) /* the lookup shows whether it has ended */
+        unknown = shadow_flow(s);
+    else
+        s->peer = 0;
     start_over(e, s, &unknown);
     shadow_move(&e->table, s, mono_is_set(syn) ? NEW : OLD);
     return true;
@@ -101,6 +139,7 @@ bool shadow_entry_on_opened(struct shadow_entry *e, const struct handoff_flow *f
 
 void shadow_entry_on_peer(struct shadow_entry *e, uint64_t peer)
 {
+    tell_ends(e);
     MAP_EACH (&e->table.records, i) {
         struct shadow *s = i->value;
         struct handoff_flow f;
@@ -110,7 +149,6 @@ void shadow_entry_on_peer(struct shadow_entry *e, uint64_t peer)
         f = shadow_flow(s);
         if (s->peer == 0 && f.result != HANDOFF_NO_ENDPOINT) /* the peer may have that Pod */
             continue;
-        f.fins = 0; /* a lookup that is under way may tag the next connection */
         start_over(e, s, &f);
         shadow_move(&e->table, s, s->queue == NEW ? NEW : OLD);
     }
@@ -269,9 +307,14 @@ static void on_lookup(struct shadow_entry *e, struct mono now, struct shadow *s,
     f.attempt = before.attempt;
     f.result = before.result;
     f.is_unused = before.is_unused;
+    if (!handoff_flow_is_same(&before, &f))
+        note_end(e, s);
     if (is_new || !handoff_flow_is_same(&before, &f)) {
+        const uint8_t fins = f.fins;
+
         s->peer = 0;
         start_over(e, s, &f);
+        f.fins = fins;
     }
     if (s->tries < CLAIM_TRIES)
         s->tries++;
@@ -294,6 +337,8 @@ void shadow_entry_on_kernel(struct shadow_entry *e, struct mono now, const struc
 
         if (s->queue != LOOKING) /* the result may be older than the event that has moved it */
             continue;
+        if (f->result == HANDOFF_UNTRACKED && f->fins == FINS_OF_BOTH)
+            note_end(e, s);
         if (f->result == (s->state == RELEASING ? HANDOFF_OK : HANDOFF_UNTRACKED))
             shadow_drop(&e->table, s);
         else if (s->state == RELEASING)

@@ -24,7 +24,8 @@ struct shadow_entry {
     struct shadow_entry_hooks hooks;
     struct shadow_table table;
     struct shadow_work due[SHADOW_ENTRY_STATES];
-    bool is_leaving; /* so it claims nothing; the caller sets it */
+    struct shadow_work ended; /* connections whose peers may have missed that */
+    bool is_leaving;          /* so it claims nothing; the caller sets it */
     uint32_t attempt;
     struct mono repeat_at;
 };

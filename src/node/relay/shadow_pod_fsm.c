@@ -128,7 +128,8 @@ void shadow_pod_on_shadow(struct shadow_pod *p, struct mono now, uint64_t peer,
                           const struct handoff_flow *f)
 {
     const struct shadow *s = find(p, peer, f);
-    const bool has_token = s != NULL && shadow_flow(s).attempt == f->attempt;
+    const bool has_token =
+        s != NULL && f->fins != FINS_OF_BOTH && shadow_flow(s).attempt == f->attempt;
     struct shadow_cause cause = {peer, .is_message = true, .is_claim = f->result == SHADOW_CLAIM};
     enum handoff_step step = SHADOW_GIVE_BACK;
 
@@ -139,7 +140,8 @@ void shadow_pod_on_shadow(struct shadow_pod *p, struct mono now, uint64_t peer,
     }
     if (!(cause.is_claim && has_token && has_fresh_token(s, now) &&
           is_peer(p, s, SHADOW_PEER_ALIVE))) {
-        cause.admission = p->hooks.admit(p->hooks.arg, peer, f);
+        cause.admission =
+            f->fins == FINS_OF_BOTH ? HANDOFF_UNTRACKED : p->hooks.admit(p->hooks.arg, peer, f);
         if (s != NULL && cause.admission == HANDOFF_NO_ENDPOINT) /* it outlasts the Pod's listing */
             cause.admission = HANDOFF_OK;
         step = cause.admission == HANDOFF_OK ? SHADOW_TAG : SHADOW_VERIFY;

@@ -296,6 +296,19 @@ static void a_successor_survives_the_return_of_the_traffic(void **state)
     }
 }
 
+/* An adoption would otherwise revive the connection. */
+static void a_reset_during_a_pause_of_the_pods_node_ends_the_shadow(void **state)
+{
+    static const enum model_event events[] = {WAIT, HOME_PAUSES, RESET, WAIT, HOME_RETURNS};
+
+    (void)state;
+    events_begin(WITH_DEFAULTS, false);
+    for (size_t i = 0; i < ARRAY_SIZE(events); i++)
+        event_play(events[i]);
+    assert_int_equal(shadows_report(relay_shadows(world.nodes[HOME].relay)).kept, 0);
+    speakers_end();
+}
+
 static int replay(char **names)
 {
     struct history h = {0};
@@ -323,6 +336,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_protection_survives_a_power_loss),
         cmocka_unit_test(a_successor_survives_the_return_of_the_traffic),
+        cmocka_unit_test(a_reset_during_a_pause_of_the_pods_node_ends_the_shadow),
         cmocka_unit_test(the_rules_hold_in_every_order),
     };
 
