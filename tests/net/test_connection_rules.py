@@ -8,7 +8,7 @@ import pytest
 
 from lab import lan, netns
 from lab.folder import NODES, PATIENCE, pool, service
-from lab.forwarding import VIPS, Counter, broken
+from lab.forwarding import VIPS, Counter, broken, verified
 from lab.netns import until
 from lab.spread import Spread, die, drop, entries, flush_conntrack, pass_again, protected, until_counts
 
@@ -114,6 +114,22 @@ def test_a_false_shutdown_is_undone(site):
     site.start("oak")
     until_counts(site, "fir", givenBack=len(connections))
     site.steer("oak")
+    assert broken(connections, 20000) == 0
+
+
+def test_two_false_shutdowns_in_a_row(idle):
+    """elm asks both nodes last, and oak before fir. The entries of oak are outdated."""
+    site = idle
+    site.start("oak", "elm")
+    site.until_status("elm", lambda status: verified(status) == 2)
+    site.start("fir")
+    site.until_active()
+    connections = protected(site)
+    site.steer("elm")
+    for name in "oak", "fir":
+        assert broken(connections, 20000) == 0
+        site.stop(name)
+    time.sleep(1)
     assert broken(connections, 20000) == 0
 
 

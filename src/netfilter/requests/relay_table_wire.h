@@ -90,6 +90,7 @@ struct relay_table {
     uint16_t mtu, least_mtu; /* of the interface, and of any on this node */
     bool adopts_connections; /* conntrack_adopts_connections; also set there */
     bool has_ipvs;           /* kube-proxy uses it; also set there */
+    bool has_left_entries;   /* to an adoption, so their packets are invalid here from now on */
     bool lacks_labels;       /* the kernel does; only relay_table_write sets it */
     bool uses_tee;           /* in place of "dup"; only relay_table_write sets it */
 };

@@ -241,7 +241,7 @@ void relay_request_write(struct wr *w, const struct relay_round *round)
     wr_ip(w, round->test_to);
     write_ips(w, round->withdrawn.items, round->withdrawn.count);
     write_memory(w, &round->memory);
-    wr_u8(w, t->notes_opened);
+    wr_u8(w, (uint8_t)(t->notes_opened | t->has_left_entries << 1));
     wr_u8(w, round->writes);
     if (!round->writes)
         return;
@@ -285,6 +285,7 @@ static void read_order(struct relay_order *ret, struct rd *r, enum ip_family fam
 bool relay_request_read(struct relay_round *ret, struct rd r, struct arena *a)
 {
     struct relay_table *t = &ret->table;
+    uint8_t flags;
 
     t->family = read_family(&r);
     read_interface(t->interface, &r);
@@ -294,7 +295,10 @@ bool relay_request_read(struct relay_round *ret, struct rd r, struct arena *a)
     ret->test_to = rd_ip(&r, t->family);
     ret->withdrawn.items = read_ips(&r, &ret->withdrawn.count, a);
     read_memory(&ret->memory, &r);
-    t->notes_opened = read_bool(&r);
+    flags = rd_u8(&r);
+    require(&r, flags <= 3);
+    t->notes_opened = (flags & 1) != 0;
+    t->has_left_entries = (flags & 2) != 0;
     ret->writes = read_bool(&r);
     if (ret->writes) {
         rd_copy(&r, t->mac, MAC_LEN);

@@ -275,6 +275,26 @@ static void put_unserved(struct nft_batch *b, const struct relay_table *t)
     nft_go(b, NFT_GOTO, "bounce");
 }
 
+static void put_invalid(struct nft_batch *b, const struct relay_table *t)
+{
+    /* A packet outside the TCP window looks unknown. If we said so, the asking node would reset a
+     * healthy connection. But a FIN or a reset is also invalid if it belongs to a later connection
+     * on another node, and only a node with IPVS would answer a FIN. */
+    nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
+    relay_if_flags(b, t->has_ipvs ? TCP_RST : TCP_RST | TCP_FIN, 0);
+    relay_load_flow(b, t);
+    nft_if_in(b, RELAY_SERVED_SET);
+    relay_note_moved(b, t); /* the entry may be that of a closed connection with the same ports */
+    nft_verdict(b, NF_DROP);
+
+    /* The same for the first packet after a move. An ACK of an unknown connection would be new. */
+    if (t->adopts_connections) {
+        nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
+        relay_if_flags(b, TCP_FIN | TCP_RST | TCP_ACK, TCP_ACK);
+        nft_go(b, NFT_JUMP, "doubt");
+    }
+}
+
 static void put_classify(struct nft_batch *b, const struct relay_table *t)
 {
     relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
@@ -323,22 +343,8 @@ static void put_classify(struct nft_batch *b, const struct relay_table *t)
     relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
     nft_go(b, NFT_GOTO, "forget");
 
-    /* A packet outside the TCP window looks unknown. If we said so, the asking node would reset a
-     * healthy connection. But a FIN or a reset is also invalid if it belongs to a later connection
-     * on another node, and only a node with IPVS would answer a FIN. */
-    nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
-    relay_if_flags(b, t->has_ipvs ? TCP_RST : TCP_RST | TCP_FIN, 0);
-    relay_load_flow(b, t);
-    nft_if_in(b, RELAY_SERVED_SET);
-    relay_note_moved(b, t); /* the entry may be that of a closed connection with the same ports */
-    nft_verdict(b, NF_DROP);
-
-    /* The same for the first packet after a move. An ACK of an unknown connection would be new. */
-    if (t->adopts_connections) {
-        nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
-        relay_if_flags(b, TCP_FIN | TCP_RST | TCP_ACK, TCP_ACK);
-        nft_go(b, NFT_JUMP, "doubt");
-    }
+    if (!t->has_left_entries)
+        put_invalid(b, t);
 
     relay_bounce(b, RELAY_TTL_ASK, RELAY_TTL_MISS);
     relay_bounce(b, RELAY_TTL_DIRECT, RELAY_TTL_GONE);
@@ -794,6 +800,7 @@ uint64_t relay_table_hash(const struct relay_table *t)
                                 (uint8_t)t->peers.awaited,
                                 t->forwards_udp,
                                 t->notes_opened,
+                                t->has_left_entries,
                                 relay_has_steering(t),
                                 relay_has_balancing(t),
                                 t->mtu,

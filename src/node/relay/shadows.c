@@ -498,6 +498,11 @@ enum handoff_result shadows_leave(struct shadows *s, const struct handoff_flow *
     result = shadow_entry_hurry(&s->entry, f);
     if (result <= HANDOFF_KNOWN && mono_sub(mono_now(), s->told) >= TELL_NS) {
         s->told = mono_now();
+        for (size_t i = 0; i < s->checks.links->count; i++) {
+            s->checks.links->items[i]->round.table.has_left_entries = true;
+            s->checks.links->items[i]->renew_at = s->told;
+        }
+        s->hurry(s->arg);
         relay_members_tell_shutdown(s->members, false);
     }
     timer_soon(&s->work);

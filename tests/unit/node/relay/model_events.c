@@ -26,6 +26,7 @@ const char *const event_names[EVENTS] = {
     "home-crashes",
     "entry-restarts",
     "home-restarts",
+    "home-false-shutdown",
     "false-shutdown",
     "shutdown",
     "power-loss",
@@ -51,7 +52,8 @@ void events_begin(enum model_product product, bool traces)
 static int node_of(enum model_event e)
 {
     const bool is_home = e == TO_HOME || e == HOME_RETURNS || e == HOME_PAUSES ||
-                         e == HOME_IS_CUT_OFF || e == HOME_CRASHES || e == HOME_RESTARTS;
+                         e == HOME_IS_CUT_OFF || e == HOME_CRASHES || e == HOME_RESTARTS ||
+                         e == HOME_FALSE_SHUTDOWN;
 
     return e == TO_THIRD ? THIRD : is_home ? HOME : ENTRY;
 }
@@ -98,6 +100,7 @@ bool event_is_possible(enum model_event e)
     case HOME_CRASHES:
     case ENTRY_RESTARTS:
     case HOME_RESTARTS:
+    case HOME_FALSE_SHUTDOWN:
     case FALSE_SHUTDOWN:
     case SHUTDOWN:
         return works;
@@ -153,7 +156,7 @@ static void cause_fault(enum model_event e, int i)
     struct model_node *n = &world.nodes[i];
     const bool restarts = e == ENTRY_RESTARTS || e == HOME_RESTARTS;
 
-    if (restarts || e == FALSE_SHUTDOWN || e == SHUTDOWN)
+    if (restarts || e == HOME_FALSE_SHUTDOWN || e == FALSE_SHUTDOWN || e == SHUTDOWN)
         speaker_terminate(i, !restarts);
     if (e == ENTRY_CRASHES || e == HOME_CRASHES || e == POWER_LOSS)
         speaker_kill(i);

@@ -340,6 +340,7 @@ void relay_request_write(struct wr *w, const struct relay_round *round)
     if (!round->writes)
         return;
     k->has_table = true;
+    k->has_left_entries = round->table.has_left_entries;
     k->peers = round->table.peers;
     k->hold_until = world.now_ms + round->table.hold_ms;
 }

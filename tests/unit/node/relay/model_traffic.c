@@ -211,7 +211,7 @@ static enum answer ask(int from, int n, const struct segment *s, bool is_search)
         route(n, *s, v);
         return FOUND;
     }
-    if (v != MODEL_INVALID || s->flags != SEGMENT_ACK)
+    if (v != MODEL_INVALID || k->has_left_entries || s->flags != SEGMENT_ACK)
         return MISS;
     k->has_moved = true;
     if (!f->is_served && world.now_ms - f->doubted >= DOUBT_KEPT_MS)

@@ -37,7 +37,7 @@ struct model_socket {
 /* What a power loss erases. The times are in milliseconds. */
 struct model_kernel {
     struct model_conntrack conntrack;
-    bool has_table, has_moved;
+    bool has_table, has_moved, has_left_entries;
     struct relay_order peers;
     int64_t hold_until, frozen_until, echoed[NODES];
     uint64_t arrivals, searches, results;

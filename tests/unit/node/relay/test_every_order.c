@@ -118,6 +118,9 @@ static unsigned finish(bool has_lost_state)
     world.loses_messages = false;
     world.delays = NULL;
     traffic_write(traffic_pod_socket(STRANGER));
+    if (!world.nodes[ENTRY].is_cut && !world.nodes[HOME].is_cut &&
+        lasts(traffic_is_pending, RECOVERY_S))
+        return BREAKS; /* packets must not wait for a speaker */
     event_play(HOME_RETURNS);
     event_play(ENTRY_RETURNS);
     if (!works())
