@@ -169,7 +169,7 @@ enum handoff_result shadow_entry_hurry(struct shadow_entry *e, const struct hand
         return HANDOFF_FULL;
     s = shadow_find(&e->table, f);
     if (s->queue == SHADOW_RESTING || s->queue == FAILED)
-        shadow_move(&e->table, s, OLD);
+        shadow_move(&e->table, s, shadow_flow(s).result == HANDOFF_KNOWN ? OLD : NEW);
     return may_pass(shadow_flow(s).result) ? HANDOFF_UNCONFIRMED : shadow_flow(s).result;
 }
 
