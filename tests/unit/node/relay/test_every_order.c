@@ -119,8 +119,9 @@ static unsigned finish(bool has_lost_state)
     world.delays = NULL;
     traffic_write(traffic_pod_socket(STRANGER));
     if (!world.nodes[ENTRY].is_cut && !world.nodes[HOME].is_cut &&
+        !(world.has_blocked_gossip && world.has_broken_path) &&
         lasts(traffic_is_pending, RECOVERY_S))
-        return BREAKS; /* packets must not wait for a speaker */
+        return BREAKS; /* packets must not wait for a speaker, unless nothing links the two nodes */
     event_play(HOME_RETURNS);
     event_play(ENTRY_RETURNS);
     if (!works())
