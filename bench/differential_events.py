@@ -200,7 +200,8 @@ class Events:
         """A node without peers resets the connections of other nodes, as in the control. Its own must go on."""
         self._settle()
         self.client.check()
-        self.outcome.through_dead_node |= {failure.flow for failure in self.client.failures[earlier_failures:]} - own
+        self.outcome.not_forwarded |= {failure.flow for failure in self.client.failures[earlier_failures:]} - own
+        self.outcome.through_dead_node |= self.outcome.not_forwarded
 
     def toggle_dmz(self, _node: str) -> None:
         """Adds or removes a Service on a link that one node with Pods lacks."""

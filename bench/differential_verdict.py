@@ -73,6 +73,7 @@ class Outcome:
     answers: int = 0
     through_dead_node: set[Flow] = dataclasses.field(default_factory=set)  # unprotected, and their entry node seemed dead for 4 s
     lost_with_node: set[Flow] = dataclasses.field(default_factory=set)  # unprotected, and their entry node lost its state
+    not_forwarded: set[Flow] = dataclasses.field(default_factory=set)  # they failed while a node had given up on its peers
     has_lost_power: bool = False
     lasting: int = 0  # connections that have been open since the start
     breaches: list[Breach] = dataclasses.field(default_factory=list)
@@ -90,6 +91,11 @@ def cannot_be_told(failure: Failure, outcome: Outcome) -> bool:
     return failure.harm == Harm.HUNG and (failure.kind in LISTENERS or failure.sends_only_fin) and failure.flow in outcome.lost_with_node
 
 
+def closes_without_forwarding(failure: Failure, outcome: Outcome) -> bool:
+    """A node without peers may reset this connection. But conntrack creates no entry for a FIN, so that waits until the tests pass."""
+    return failure.harm == Harm.HUNG and failure.sends_only_fin and failure.flow in outcome.not_forwarded
+
+
 def meets_time_wait(failure: Failure, outcome: Outcome) -> bool:
     """An allowed reset becomes a hang if the packets reach an earlier connection's socket in TIME-WAIT, which answers with an ACK."""
     return (failure.harm == Harm.HUNG and entry_node_died(dataclasses.replace(failure, harm=Harm.BROKE), outcome)
@@ -97,7 +103,8 @@ def meets_time_wait(failure: Failure, outcome: Outcome) -> bool:
 
 
 # Each allowance must be a case that docs/differences.md lists, or one that no load balancer can avoid.
-ALLOWANCES: tuple[typing.Callable[[Failure, Outcome], bool], ...] = (entry_node_died, cannot_be_told, meets_time_wait)
+ALLOWANCES: tuple[typing.Callable[[Failure, Outcome], bool], ...] = (
+    entry_node_died, cannot_be_told, closes_without_forwarding, meets_time_wait)
 
 
 def leftovers(entries: list[Entry], closed: set[Flow], in_pods: set[Flow]) -> list[Entry]:
