@@ -309,7 +309,8 @@ class Client:
             with self._watching(key.data):
                 (self._on_connected if mask & selectors.EVENT_WRITE else self._on_data)(key.data, key.data.stream, now)
         for slot in self.slots:
-            if now > self.unproven.get(slot, now):
+            has_just_connected = slot.waits_since and not slot.pod and now - slot.waits_since < 1
+            if now > self.unproven.get(slot, now) + 3 * bool(has_just_connected):
                 self._fail(slot, Harm.HUNG, f"no answer for {now - slot.waits_since:.0f} s" if slot.waits_since else "no route")
             elif slot.is_wanted and now >= slot.due:
                 if slot in self.unproven or not self.is_resting:

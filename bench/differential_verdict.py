@@ -107,9 +107,19 @@ ALLOWANCES: tuple[typing.Callable[[Failure, Outcome], bool], ...] = (
     entry_node_died, cannot_be_told, closes_without_forwarding, meets_time_wait)
 
 
+def is_left_by_linux(entry: Entry) -> bool:
+    """Without any speaker, conntrack keeps an entry for five minutes after a stray ACK, or after a reset that it doubts. The second case
+    counts only for a connection to its entry node's own Pod, which is never adopted."""
+    source, _, pod = entry.translated
+    has_own_pod = source == entry.flow[0] or source.rstrip("0123456789") == pod.rstrip("0123456789")
+    timeout = entry.text.partition(" ")[0]
+    return timeout.isdigit() and int(timeout) <= 300 and ("[UNREPLIED]" in entry.text or has_own_pod)
+
+
 def leftovers(entries: list[Entry], closed: set[Flow], in_pods: set[Flow]) -> list[Entry]:
     """The open entries of connections that have ended on both sides. Nobody repeats a lost reset, so a Pod may still have its socket."""
-    return [entry for entry in entries if entry.state in OPEN and entry.flow in closed and entry.translated not in in_pods]
+    return [entry for entry in entries if entry.state in OPEN and entry.flow in closed and entry.translated not in in_pods
+            and not is_left_by_linux(entry)]
 
 
 def broken_promises(death: Death) -> list[Breach]:

@@ -99,3 +99,15 @@ def test_an_earlier_socket_can_turn_an_allowed_reset_into_a_hang():
     assert reasons([hang()], [], through_dead_node={RESET.flow}) == []
     assert reasons([hang()], []) == [ONLY]
     assert reasons([hang(socket="ESTAB"), hang(state="TIME_WAIT")], [], through_dead_node={RESET.flow}) == [ONLY] * 2
+
+
+@pytest.mark.parametrize(("text", "source", "counts"), [("24 [UNREPLIED]", "192.0.2.13", False), ("147", "198.18.1.1", False),
+                                                        ("147", "192.0.2.13", True), ("86000", "198.18.1.1", True)])
+def test_only_short_entries_without_a_speakers_part_are_no_leftovers(text, source, counts):
+    entry = Entry("oak", "ESTABLISHED", RESET.flow, (source, 40000, "198.18.1.2"), text)
+    assert leftovers([entry], {RESET.flow}, set()) == [entry] * counts
+
+
+def test_only_a_fin_may_wait_for_a_node_without_peers():
+    assert reasons([but(kind=CLOSING, harm=Harm.HUNG, sends_only_fin=True)], [], not_forwarded={RESET.flow}) == []
+    assert reasons([but(kind=CLOSING, harm=Harm.HUNG)], [], not_forwarded={RESET.flow}) == [ONLY]
