@@ -72,7 +72,7 @@ def test_last_words(net, replies, is_deleted, is_cordoned, wanted):
             assert last_words(wire) == wanted
         assert site.processes["oak"].wait(PATIENCE) == 0
         if not is_deleted:
-            assert entries(site, "oak") == 0
+            assert entries(site, "elm") == len(connections)
             site.steer("elm")
             site.cut("oak")
         assert broken(connections) == 0

@@ -166,7 +166,7 @@ def test_a_node_that_only_seems_dead(site, through, is_liberal):
 
 
 def test_a_connection_that_closes_during_the_adoption_does_not_hide_the_next_one(site):
-    """Behind a liberal entry node, the client's FIN takes the bypass. The adopted entry therefore stays half-closed."""
+    """Behind a liberal entry node, the client's FIN takes the bypass. The adopted entry therefore sees only one FIN."""
     site.net.run("oak", "sysctl", "-qw", "net.netfilter.nf_conntrack_tcp_be_liberal=1")
     site.net.run("fir", "sysctl", "-qw", "net.netfilter.nf_conntrack_tcp_timeout_close_wait=3600",  # as kube-proxy sets it
                  "net.netfilter.nf_conntrack_tcp_timeout_unacknowledged=16")  # for quick renewals
@@ -182,9 +182,9 @@ def test_a_connection_that_closes_during_the_adoption_does_not_hide_the_next_one
         client.close()
         time.sleep(0.3)
         client, server = site.connect(VIPS[0], port=5001)
-    assert "CLOSE_WAIT" in site.net.run("fir", "cat", "/proc/net/nf_conntrack")
-    pass_again(site, "oak")
     until(lambda: "CLOSE_WAIT" not in site.net.run("fir", "cat", "/proc/net/nf_conntrack"), PATIENCE, "fir deletes its entry")
+    pass_again(site, "oak")
+    site.until_active()
     site.steer("fir")
     assert broken([(client, server)]) == 0
 

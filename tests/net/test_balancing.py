@@ -197,9 +197,10 @@ def test_a_reused_port_does_not_follow_the_earlier_connection(site):
     assert broken(moved) == 0
     ends = [(client.getpeername()[0], client.getsockname()[1]) for client, _ in moved]
     close(moved)
-    at_target = Counter(site.net, [TARGET], "tcp dport 80")
+    at_target = Counter(site.net, [TARGET], "tcp dport 80 tcp flags & syn == 0")  # a copy of the SYN deletes the closed entry there
     again = [site.open(1, [ip], iter([port]))[0] for ip, port in ends]
     assert (broken(again), at_target()) == (0, 0)
+    assert "SYN_" not in site.net.run(TARGET, "cat", "/proc/net/nf_conntrack")
 
 
 def keep_closed_entries(site):
