@@ -24,6 +24,7 @@ nav:
       - addresses.md
       - sharing.md
       - balancing.md
+      - dmz.md
       - node-ips.md
       - bgp-recipes.md
   - Operations:

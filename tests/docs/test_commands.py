@@ -67,7 +67,8 @@ PLACES = {
     "docs/services.md": dict.fromkeys(
         ("Request an address or a pool", "Share an address", "Pools for namespaces and labels", "Dual stack",
          "Load balancer class"), "alone oak"),
-    "docs/networks.md": {"strictARP for IPVS mode": "bare desk", "A pool on a second link": ELSEWHERE},  # test_second_link.py
+    "docs/networks.md": {"strictARP for IPVS mode": "bare desk"},
+    "docs/dmz.md": {"A pool on a second link": ELSEWHERE},  # test_second_link.py
     "docs/node-ips.md": {"Migrate from ServiceLB": ELSEWHERE},  # tests/cluster/test_node_ips.py
     "docs/layer2.md": {
         "Choose pools, nodes and interfaces": "alone oak",

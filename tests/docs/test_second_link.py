@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The example and the recipe of docs/networks.md for a Layer 2 pool on a second link, behind a firewall that drops asymmetric replies.
+"""The example and the recipe of docs/dmz.md for a Layer 2 pool on a second link, behind a firewall that drops asymmetric replies.
 
     client --- firewall --- eth0: 192.0.2.0/24, the network of oak and elm, with their default route
                         --- eth1: 203.0.113.0/24, the link of the pool
@@ -19,7 +19,7 @@ from lab.netns import InNamespace, until
 from lab.pages import ROOT, blocks
 from lab.programs import PATIENCE
 
-EXAMPLE, *RECIPE = [block for block in blocks(ROOT / "docs" / "networks.md") if block.section == "A pool on a second link"]
+EXAMPLE, *RECIPE = [block for block in blocks(ROOT / "docs" / "dmz.md") if block.section == "A pool on a second link"]
 VIP, CLIENT = "203.0.113.240", "198.18.1.2"
 # By port: the namespace and the IP of the Pod. The Pod on elm is reached with masquerading, and the last one has hostNetwork.
 PODS = {80: ("pod-oak", "198.51.100.2"), 81: ("pod-elm", "198.51.100.6"), 82: ("oak", "192.0.2.11")}
