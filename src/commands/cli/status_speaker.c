@@ -11,6 +11,7 @@
 #include "cli/speaker_socket.h"
 #include "cli/status_history.h"
 #include "cli/status_nodes.h"
+#include "diagnose/feature_text.h"
 #include "model/json_text.h"
 #include "status/control.h"
 
@@ -589,7 +590,8 @@ static void add_features(struct text *out, const json_t *features)
 
         if (*json_member_text(f, "blockedBy") == '\0')
             continue;
-        text_printf(out, "%s  %s: inactive, blocked by %s\n", heading, json_member_text(f, "name"),
+        text_printf(out, "%s  %s: inactive, blocked by %s\n", heading,
+                    feature_title_of_name(json_member_text(f, "name")),
                     json_member_text(f, "blockedBy"));
         heading = "";
     }

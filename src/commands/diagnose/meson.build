@@ -1,6 +1,7 @@
 lib_diagnose = static_library('diagnose',
   files(
     'earlier_report.c',
+    'feature_text.c',
     'last_failover.c',
     'node_steps.c',
     'own_pods.c',

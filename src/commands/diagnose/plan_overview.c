@@ -5,6 +5,7 @@
 #include "decide/decide.h"
 #include "decide/decide_rivals.h"
 #include "diagnose/earlier_report.h"
+#include "diagnose/feature_text.h"
 #include "diagnose/own_pods.h"
 #include "diagnose/survival.h"
 #include "plan/plan_nodes.h"
@@ -183,26 +184,29 @@ static bool is_uncertain(const struct plan *p, enum feature f, const char *block
            p->world.nodes[snapshot_node_index(p->cfg, blocker)].is_legacy;
 }
 
-static void add_blocker(struct text *t, const struct plan *p, enum feature f, const char *node)
+/* Why the node blocks the feature. NULL if its speaker is too old for it. */
+static const char *blocked_text(const struct plan *p, enum feature f, const char *node,
+                                struct arena *a)
 {
-    const struct speaker_report *r =
-        f == FEATURE_FORWARDING ? node_reports_of(&p->reports, node) : NULL;
+    const struct speaker_report *r = node_reports_of(&p->reports, node);
+    const char *title = feature_title(f);
 
-    text_printf(t, "%s%s ", t->len > 0 ? "; " : "", feature_name(f));
-    if (r != NULL && r->forwarding_obstacle == NULL) {
-        text_printf(t, "is not enabled on %s", node);
-    } else if (r != NULL && *r->forwarding_obstacle != '\0') {
-        text_add(t, "is not active"); /* its own line has the reason */
-    } else {
-        text_printf(t, "%s a newer speaker or other settings on %s",
-                    is_uncertain(p, f, node) ? "may need" : "needs", node);
-    }
+    if (f == FEATURE_FORWARDING && r != NULL && r->forwarding_obstacle == NULL)
+        return arena_printf(a, "%s is not enabled on %s", title, node);
+    if (f == FEATURE_FORWARDING) /* its own line has the reason */
+        return arena_printf(a, "%s is not active", title);
+    if (is_uncertain(p, f, node))
+        return arena_printf(a, "%s may need a newer speaker on %s", title, node);
+    if (f == FEATURE_REACHABILITY)
+        return arena_printf(a, "%s needs probes on %s (speaker.probeInterval)", title, node);
+    return NULL;
 }
 
 /* Fast detection has its own line. */
 static const char *features_text(const struct plan *p, struct arena *a)
 {
     CLEANUP(text_done) struct text t = {0};
+    const char *outdated = NULL; /* the node whose list ends the text */
     struct features all;
 
     if (p->cfg == NULL || decide_l2_rules(&p->world) == L2_RULES_PLAIN)
@@ -213,8 +217,18 @@ static const char *features_text(const struct plan *p, struct arena *a)
     }
     all = decide_features(&p->world);
     for (enum feature f = FEATURE_INTERFACES; (int)f < FEATURES; f++) {
-        if (all.blockers[f] != NULL)
-            add_blocker(&t, p, f, all.blockers[f]);
+        const char *node = all.blockers[f], *separator = t.len > 0 ? "; " : "", *why;
+
+        if (node == NULL)
+            continue;
+        why = blocked_text(p, f, node, a);
+        if (why != NULL)
+            text_printf(&t, "%s%s", separator, why);
+        else if (str_eq(node, outdated))
+            text_printf(&t, ", for %s", feature_title(f));
+        else
+            text_printf(&t, "%s%s needs a newer speaker for %s", separator, node, feature_title(f));
+        outdated = why == NULL ? node : NULL;
     }
     return t.len > 0 ? arena_strdup(a, text_str(&t)) : "supported by all speakers";
 }

@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`status` describes the features that a speaker blocks. A mock API server has the reports of the speakers."""
+# ruff: noqa: F811
+import pathlib
+import re
+
+from test_causes import IPS, cluster, server  # noqa: F401 - fixtures
+from test_node_death import parts
+
+NAMES = re.findall(r'\] = "(.+)"', (pathlib.Path(__file__).parents[2] / "src/core/model/feature.c").read_text())
+
+
+def without(cluster, *missing):
+    for node in IPS:
+        names = " ".join(name for name in NAMES if node != "oak" or name not in missing)
+        cluster.report(node, annotations={"steellb.io/interfaces": f"speaker-{node}\neth0 192.0.2.0/24\n! {names}"})
+    return parts(cluster)["features"]
+
+
+def test_the_remedy_fits_the_feature(cluster):
+    assert without(cluster) == "supported by all speakers"
+    assert without(cluster, "med-failover", "serving-yield") == (
+        "oak needs a newer speaker for MED failover, for waiting for a serving Pod in rolling updates")
+    assert without(cluster, "reachability").endswith("needs probes on oak (speaker.probeInterval)")
+
+
+def test_no_name_of_the_protocol_is_shown(cluster):
+    text = without(cluster, *NAMES[2:])
+    assert "oak" in text and [name for name in NAMES if "-" in name and name in text] == []
