@@ -80,7 +80,7 @@ def test_status_while_another_node_blocks_forwarding(idle):
 
     def status():
         text = steellb("status", "--control-socket", idle.socket_path("elm")).stdout
-        return "connection-forwarding: inactive, blocked by fir" in text and "forwarding is not active" not in text and text
+        return "connection forwarding: inactive, blocked by fir" in text and "forwarding is not active" not in text and text
 
     assert "connection forwarding: active" not in until(status, PATIENCE, "elm can forward, and knows that fir cannot")
 
