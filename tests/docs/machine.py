@@ -14,7 +14,7 @@ import time
 from lab.folder import binary
 from lab.netns import ENV
 from lab.pages import ROOT
-from lab.programs import PATIENCE, folder_of
+from lab.programs import PATIENCE, clients_path
 
 BEGIN = """
 hostname {name}
@@ -34,7 +34,7 @@ class Machine:
         self.home = pathlib.Path(net.folder, "machine-" + name)
         self.work = self.home / "steellb"
         self._make_folders()
-        programs = [self.home / "bin", folder_of("kubectl")]
+        programs = [self.home / "bin", clients_path()]
         self.env = dict(ENV, HOME=str(self.home), KUBECONFIG=str(config), PATH=":".join([*map(str, programs), ENV["PATH"]]),
                         STEELLB=binary(), NO_BUILD="1")
         self.keeper = net.popen(name, "unshare", "--mount", "--uts", "sh", "-ec", BEGIN.format(name=name, home=self.home),

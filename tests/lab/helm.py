@@ -14,7 +14,7 @@ import yaml
 
 from lab import images
 from lab.netns import ENV
-from lab.programs import PATIENCE, ROOT, folder_of
+from lab.programs import PATIENCE, ROOT, clients_path, folder_of
 
 DEPLOY = ROOT / "deploy"
 OURS = DEPLOY / "chart" / "steellb"
@@ -37,7 +37,7 @@ def run(program, *args, config=os.devnull, stdin=None, folder=None, module="kube
     """Returns the program's output; `config` is a kubeconfig. The program can be `sh`, with kubectl and Helm 3 on its PATH, or Helm 4 with
     the module `helm-4`."""
     env = dict(ENV, HOME=_home.name, KUBECONFIG=str(config),
-               PATH=f"{folder_of(module)}/bin:{folder_of('kubectl')}:{ENV['PATH']}")
+               PATH=f"{folder_of(module)}/bin:{clients_path()}:{ENV['PATH']}")
     done = subprocess.run([program, *map(str, args)], env=env, input=stdin, text=True, timeout=5 * PATIENCE, cwd=folder,
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     if done.returncode != 0:
