@@ -4,6 +4,8 @@ site_name: SteelLB
 site_description: A load balancer for bare-metal Kubernetes
 use_directory_urls: false
 hooks: [tools/site_hooks.py]
+extra_css: [assets/site.css] # tools/site.css
+extra_javascript: [assets/site.js] # tools/site.js
 
 nav:
   - Overview: index.md # README.md
@@ -48,9 +50,11 @@ nav:
       - without-a-cluster.md
   - Reference:
       - reference.md
+      - crds.md
       - values.md # deploy/chart/steellb/values.yaml
       - limits.md
       - measurements.md
+  - Commands: [] # The hooks add a page for each file in man/.
   - Internals: # The search leaves these out.
       - internals/architecture.md
       - internals/protocol.md

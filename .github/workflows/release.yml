@@ -147,6 +147,7 @@ jobs:
           name: release
           path: build/release
       - run: |
+          sudo apt-get update && sudo apt-get install -y mandoc
           tar -xzf build/release/steellb-page.tar.gz -C build
           tools/site build/steellb-page/docs
       - uses: actions/upload-pages-artifact@v5

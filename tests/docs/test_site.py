@@ -1,16 +1,42 @@
 # SPDX-License-Identifier: Apache-2.0
 """tools/site builds the manual with working links and a search index, and rejects broken links."""
+import collections
 import json
 import os
 import re
 import shutil
 import subprocess
+import sys
 
 import pytest
+import yaml
 
+from lab import browser as chromium
 from lab.pages import PAGES, ROOT, anchors
+from lab.programs import Program
+from lab.registry import free_port
 
 REPOSITORY = {"GITHUB_SERVER_URL": "https://git.example", "GITHUB_REPOSITORY": "owner/steellb", "GITHUB_SHA": "abc"}
+# Loads the given pages, and returns each link or image on this server whose file or anchor is missing.
+BROKEN_LINKS = """return (async () => {
+    const pages = new Map(), broken = [];
+    async function load(path) {
+        if (!pages.has(path)) {
+            const reply = await fetch(path), text = await reply.text();
+            pages.set(path, reply.ok && new DOMParser().parseFromString(path.endsWith(".html") ? text : "", "text/html"));
+        }
+        return pages.get(path);
+    }
+    for (const from of arguments[0]) {
+        for (const link of (await load(new URL(from).pathname)).querySelectorAll("a[href], img")) {
+            const to = new URL(link.getAttribute("href") ?? link.getAttribute("src"), from);
+            if (to.origin !== location.origin) continue;
+            const page = await load(to.pathname);
+            if (!page || (to.hash && !page.getElementById(decodeURIComponent(to.hash.slice(1))))) broken.push(`${from}: ${to}`);
+        }
+    }
+    return broken;
+})()"""
 
 
 def build(*arguments):
@@ -27,6 +53,77 @@ def site(tmp_path_factory):
     done = build(folder)
     assert done.returncode == 0, done.stdout
     return folder
+
+
+@pytest.fixture(scope="module")
+def url(site, tmp_path_factory):
+    """The site is below a path, as on GitHub Pages."""
+    folder, port = tmp_path_factory.mktemp("server"), free_port()
+    (folder / "docs").symlink_to(site)
+    server = Program("server", [sys.executable, "-um", "http.server", "--bind=127.0.0.1", f"--directory={folder}", str(port)],
+                     folder / "log")
+    try:
+        server.start().until_log("Serving")
+        yield f"http://127.0.0.1:{port}/docs/"
+    finally:
+        server.kill()
+
+
+@pytest.fixture(scope="module")
+def browser():
+    if reason := chromium.missing():
+        pytest.skip(reason)
+    with chromium.Browser() as started:
+        yield started
+
+
+def test_all_links_work_in_a_browser(site, url, browser):
+    """MkDocs does not check the links in the HTML of the man pages."""
+    browser.open(url + "index.html")
+    pages = [f"{url}{page.relative_to(site)}" for page in site.rglob("*.html") if page.name != "404.html"]
+    assert browser.script(BROKEN_LINKS, pages) == []
+    for link, title in (("commands/steellb.html", "steellb"), ("steellb-drain.html", "steellb drain")):
+        browser.click(f'article a[href="{link}"]')
+        browser.until(lambda title=title: browser.driver.title == title + " - SteelLB", title)
+    assert browser.errors() == []
+
+
+@pytest.mark.parametrize(("query", "place"), [
+    ("asPathPrepend", "crds.html"), ("passiveMode", "crds.html"), ("NO_COLOR", "commands/steellb.html"),
+    ("steellb drain", "commands/steellb-drain.html"), ("--drain-delay", "commands/steellb-speaker.html"),
+    ("--respawn", "commands/steellb-run.html")])
+def test_the_search_finds_fields_and_options(url, browser, query, place):
+    browser.open(url + "index.html")
+    browser.click(".md-search__input")
+    browser.until_text("Type to start searching", ".md-search-result__meta")
+    browser.press(query)
+    browser.click(f'.md-search-result__item a[href^="{url}{place}"]')
+    browser.until(lambda: browser.driver.current_url.startswith(url + place), place)
+    browser.until_text(query, "article")
+
+
+def test_the_command_reference_has_every_word_of_the_man_pages(site):
+    def words(html):
+        return collections.Counter(re.findall(r"\w+", re.sub(r"<[^>]*>|&#?\w+;", " ", html).lower()))
+
+    for source in (ROOT / "man").glob("*.1"):
+        original = subprocess.check_output(["mandoc", "-T", "html", source], text=True)
+        shown = (site / "commands" / f"{source.stem}.html").read_text()
+        body = re.search(r'</section>(.*)<table class="foot">', original, re.DOTALL)[1]
+        assert not words(body) - words(re.search(r"<article.*</article>", shown, re.DOTALL)[0]), source.name
+
+
+def test_every_field_is_listed_under_its_kind(site):
+    def fields(schema):
+        for name, field in schema.get("items", schema).get("properties", {}).items():
+            if name not in ("matchLabels", "matchExpressions", "apiVersion", "kind", "metadata"):
+                yield from (name, *fields(field))
+
+    sections = {part.partition('"')[0]: part for part in (site / "crds.html").read_text().split('<h2 id="')}
+    for source in (ROOT / "deploy" / "crds").glob("metallb.io_*.yaml"):
+        definition = yaml.safe_load(source.read_text())["spec"]
+        listed = re.findall(r"<code>(\w+)</code></td>", sections[definition["names"]["kind"].lower()])
+        assert {*listed, "spec", "status"} == {*fields(definition["versions"][-1]["schema"]["openAPIV3Schema"]), "spec"}
 
 
 def test_anchors_are_the_same_as_on_github(site):
@@ -63,7 +160,7 @@ def test_the_search_index_has_common_terms(site):
 
 
 def test_broken_links_and_unlisted_pages_fail_the_build(tmp_path):
-    for name in ("tools", "deploy"):
+    for name in ("tools", "deploy", "man"):
         (tmp_path / name).symlink_to(ROOT / name)
     shutil.copy(ROOT / "mkdocs.yml", tmp_path)
     (tmp_path / "docs" / "internals").mkdir(parents=True)
