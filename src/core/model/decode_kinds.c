@@ -85,6 +85,7 @@ static const struct table endpoint_conditions_table = TABLE(endpoint_conditions_
 
 static const struct field target_fields[] = {
     {"name", FIELD_STRING, AT(endpoint, pod)},
+    {"uid", FIELD_STRING, AT(endpoint, uid)},
 };
 static const struct table target_table = TABLE(target_fields);
 

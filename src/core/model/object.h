@@ -196,6 +196,7 @@ struct endpoint {
     struct string_list addresses;
     const char *node; /* "" when absent */
     const char *pod;  /* name of the targetRef; "" when absent, and from protobuf */
+    const char *uid;  /* of the targetRef, or a digest of it; "" or NULL when absent */
     struct {
         enum tri ready, serving, terminating;
     } conditions; /* read them only with model/endpoint.h */

@@ -223,6 +223,11 @@ bool response_memory_has(struct response_memory *m, uint64_t key)
     return false;
 }
 
+size_t response_memory_count(const struct response_memory *m, uint64_t key)
+{
+    return response_set_count(&m->stored, key) + response_set_count(&m->unsaved, key);
+}
+
 void response_memory_forget(struct response_memory *m, uint64_t service_key)
 {
     (void)response_set_remove_service(&m->unsaved, service_key);

@@ -28,5 +28,7 @@ void response_memory_free(struct response_memory *m); /* accepts NULL */
 void response_memory_add(struct response_memory *m, uint64_t key);
 /* If the key is unknown, this reads the object in the background, so a later call may find it. */
 bool response_memory_has(struct response_memory *m, uint64_t key);
+/* Roughly how many keys the Service of that key has. */
+size_t response_memory_count(const struct response_memory *m, uint64_t key);
 /* Call this when a Service is no longer monitored. */
 void response_memory_forget(struct response_memory *m, uint64_t service_key);

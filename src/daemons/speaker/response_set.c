@@ -55,6 +55,13 @@ bool response_set_has(const struct response_set *s, uint64_t key)
     return at < s->count && s->keys[at] == key;
 }
 
+size_t response_set_count(const struct response_set *s, uint64_t key)
+{
+    const uint64_t last = key | ~SERVICE_MASK;
+
+    return position(s, last) + response_set_has(s, last) - position(s, key & SERVICE_MASK);
+}
+
 bool response_set_add(struct response_set *s, uint64_t key)
 {
     size_t at = position(s, key);

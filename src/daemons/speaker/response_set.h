@@ -2,6 +2,7 @@
 /*
  * A set of probe targets, and its stored form: one line of 16 hexadecimal digits for each key. The
  * upper half of a key identifies the Service, and the lower half the IP, the port and the path.
+ * The lower half may also identify a Pod that has failed (trace/grace_fsm.h).
  */
 #pragma once
 
@@ -20,6 +21,7 @@ uint64_t response_key(const char *uid, struct ip ip, uint16_t port, struct ip vi
 
 void response_set_done(struct response_set *s); /* leaves an empty set */
 bool response_set_has(const struct response_set *s, uint64_t key);
+size_t response_set_count(const struct response_set *s, uint64_t key); /* of that key's Service */
 /* Returns false if the set has the key already, or is full. */
 bool response_set_add(struct response_set *s, uint64_t key);
 /* Removes the keys of all Services whose response_service_key is not in `services`. */

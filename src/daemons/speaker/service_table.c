@@ -92,6 +92,7 @@ struct service_record *service_record_new(const struct object *o, bool with_port
     r->ingress_count = (uint32_t)ingress_count;
     r->is_load_balancer = str_eq(s->type, "LoadBalancer");
     r->is_local = str_eq(s->external_traffic_policy, "Local");
+    r->publishes_unready = s->publish_not_ready_addresses;
     r->has_class = s->load_balancer_class != NULL;
     r->port_count = (uint8_t)port_count;
     r->has_datagrams = decide_has_datagrams(s);
@@ -111,6 +112,14 @@ static char facts_of(const struct endpoint *e, bool is_v6)
                   (is_v6 ? IS_V6 : 0));
 }
 
+/* It only has to tell a Pod from its predecessor with the same IP. */
+static void put_digest(struct text *t, const char *uid)
+{
+    if (!str_empty(uid))
+        text_printf(t, "%x", (unsigned)hash_text(HASH_START, uid));
+    put(t, "");
+}
+
 struct slice_record *slice_record_new(const struct object *o, bool with_ports)
 {
     CLEANUP(text_done) struct text t = {0};
@@ -127,6 +136,7 @@ struct slice_record *slice_record_new(const struct object *o, bool with_ports)
         text_add_n(&t, &facts, 1);
         put(&t, e->node);
         put(&t, e->addresses.count > 0 ? e->addresses.items[0] : ""); /* proxies use no other */
+        put_digest(&t, e->uid);
     }
     len = t.len;
     if (with_ports)
@@ -246,6 +256,7 @@ struct object *service_record_read(const struct service_record *r, struct arena 
     o->service.type = r->is_load_balancer ? "LoadBalancer" : "";
     o->service.external_traffic_policy = r->is_local ? "Local" : "Cluster";
     o->service.load_balancer_class = r->has_class ? class : NULL;
+    o->service.publish_not_ready_addresses = r->publishes_unready;
     read_ports(&o->service, r, at, a);
     o->service.health_check_node_port = r->health_port;
     o->meta.annotations = read_annotations(r, home, a);
@@ -350,6 +361,7 @@ static struct endpoint read_endpoint(const char **at, struct arena *a)
     struct endpoint e = {.node = take(at)};
     const char *address = take(at);
 
+    e.uid = take(at);
     e.addresses = (struct string_list){.items = arena_memdup(a, &address, sizeof(address)),
                                        .count = (facts & HAS_ADDRESS) != 0};
     endpoint_unpack_conditions(&e, facts);
@@ -365,6 +377,7 @@ static size_t slice_record_len(const struct slice_record *r)
     (void)take(&at);
     for (size_t i = 0; i < r->endpoint_count; i++) {
         at++; /* the flags byte; see facts_of */
+        (void)take(&at);
         (void)take(&at);
         (void)take(&at);
     }

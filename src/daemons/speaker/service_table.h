@@ -18,7 +18,7 @@ struct service_record {
     uint8_t yield;      /* the annotation: an index of yields in service_table.c */
     uint8_t monitor;    /* the same, of monitors */
     uint8_t parts;      /* service_parts_announced */
-    bool is_load_balancer, is_local, has_class, may_share;
+    bool is_load_balancer, is_local, has_class, may_share, publishes_unready;
     /* With either, `strings` has the creation time after the asked ports, and all ports. */
     bool shares_any_backends, asks_for_balance;
     bool has_datagrams; /* decide_has_datagrams */
@@ -43,7 +43,8 @@ struct slice_record {
     struct record_link link;
     uint32_t endpoint_count;
     uint32_t ports_len; /* bytes of port_record.h after the strings */
-    char strings[]; /* namespace, name; of each endpoint a byte of flags, its node and address */
+    /* namespace, name; of each endpoint a byte of flags, its node, address and UID digest */
+    char strings[];
 };
 
 /* A cached ServiceL2Status or ServiceBGPStatus. */

@@ -37,12 +37,19 @@ static struct response_memory *memory_of(struct speaker *sp)
 
 static uint64_t key_of(const struct monitor_target *t)
 {
+    if (t->failed_pod != 0)
+        return response_service_key(uid_of(t->holder)) | t->failed_pod;
     return response_key(uid_of(t->holder), t->ip, t->port, t->via, t->keeps_source);
 }
 
 static void add(void *arg, const struct monitor_target *target)
 {
-    response_memory_add(memory_of(arg), key_of(target));
+    /* Pods come and go, but their keys stay until the Service is deleted. */
+    enum { KEYS_MAX = 128 };
+    const uint64_t key = key_of(target);
+
+    if (target->failed_pod == 0 || response_memory_count(memory_of(arg), key) < KEYS_MAX)
+        response_memory_add(memory_of(arg), key);
 }
 
 static bool has(void *arg, const struct monitor_target *target)

@@ -87,8 +87,10 @@ void announcer_watch(struct announcer *a, struct announced *s, const struct node
 
     if (a->monitor == NULL)
         return;
-    if (verdict != NULL)
+    if (verdict != NULL) {
         wish = wish_of(a, s, verdict, ports);
+        wish.publishes_unready = verdict->service.service->service.publish_not_ready_addresses;
+    }
     if (verdict != NULL && wish.ip_count == 0)
         others = others_of(s, verdict);
     monitor_count(a->monitor, &s->share, &others);

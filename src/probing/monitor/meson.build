@@ -1,6 +1,7 @@
 lib_monitor = static_library('monitor',
   files(
     'monitor.c',
+    'monitor_failed_pods.c',
     'monitor_hops.c',
     'monitor_own_share.c',
     'monitor_results.c',

@@ -160,7 +160,7 @@ static struct monitor_target target_of(const struct asking *asking, const struct
     const struct probe_question *q = &o->probe->question;
 
     return (struct monitor_target){asking->watched->holder, q->ip, q->via, q->port,
-                                   o->keeps_source};
+                                   o->keeps_source,         0};
 }
 
 static bool has_never_accepted(const struct asking *asking, const struct observation *o)
@@ -218,6 +218,7 @@ static enum cause note_result(struct asking *asking, struct observation *o)
     if (may_be_unused && w->used != 0)
         return CAUSE_NOT_PROBED;
     cause = diagnose_with_memory(asking, o);
+    failed_pods_recall(asking->monitor, w);
     if (cause == CAUSE_REFUSED && grace_is_running(w->grace, mono_now()))
         cause = CAUSE_STARTING; /* a hop test finds out who has refused */
     if (has_lost_syn(f) && cause != CAUSE_NOT_PROBED && !cause_is_conflict(cause))
@@ -480,9 +481,12 @@ static struct watched *watched_new(const void *holder, struct ip ip,
 void monitor_put(struct monitor *m, struct watched **of, struct grace **grace, const void *holder,
                  const struct monitor_wish *wish)
 {
-    const struct grace_endpoints endpoints = {wish->slices, wish->keeps_source, wish->has_affinity};
+    const struct grace_endpoints endpoints = {wish->slices, wish->keeps_source, wish->has_affinity,
+                                              wish->publishes_unready};
     const struct mono now = mono_now();
     const bool differs = grace_update(grace, &endpoints, now);
+    const bool has_failure = grace_has_new_failure(*grace);
+    const bool is_outage = has_failure && endpoint_find(wish->slices, endpoint_is_serving) == NULL;
 
     if (*of == NULL && wish->ip_count == 0)
         return;
@@ -497,7 +501,11 @@ void monitor_put(struct monitor *m, struct watched **of, struct grace **grace, c
             w->next = *of;
             *of = w;
         }
-        update(m, w, wish, differs && follow_grace(m, w, now), now);
+        update(m, w, wish, differs && (follow_grace(m, w, now) || is_outage), now);
+        if (has_failure)
+            failed_pods_save(m, w);
+        if (has_failure && !is_outage)
+            failed_pods_test(m, w);
     }
     while (*of != NULL) {
         struct watched *w = *of;

@@ -49,6 +49,7 @@ struct monitor_target {
     struct ip ip, via; /* as in struct probe_question */
     uint16_t port;
     bool keeps_source;
+    uint32_t failed_pod; /* unless 0, the target is that Pod of the holder: trace/grace_fsm.h */
 };
 
 /* Keeps track of the targets that have responded, beyond this process. May be all NULL. */
@@ -121,6 +122,7 @@ struct monitor_wish {
     /* These and `keeps_source` count without `ips` too, because this node may probe them later. */
     struct object_list slices; /* their unready Pods may refuse connections: trace/grace_fsm.h */
     bool has_affinity;         /* sessionAffinity */
+    bool publishes_unready;
 };
 
 /* `of` and `grace` are in the holder's record, NULL at first. The holder releases `grace` with

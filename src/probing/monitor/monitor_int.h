@@ -15,12 +15,12 @@ struct watched {
     struct watched *next;       /* of the same holder */
     const void *holder;
     struct ip ip;
-    char *text;                /* of the cause in `scheduled`; owned; NULL while it answers */
-    json_t *problem;           /* likewise, from finding_problem_json */
-    uint64_t answered;         /* the ports that have ever accepted or refused a probe, by index */
-    uint64_t used;             /* those that have ever accepted one */
-    struct traced *traced;     /* NULL until a probe is lost; the tracer owns it */
-    const struct grace *grace; /* of the holder */
+    char *text;            /* of the cause in `scheduled`; owned; NULL while it answers */
+    json_t *problem;       /* likewise, from finding_problem_json */
+    uint64_t answered;     /* the ports that have ever accepted or refused a probe, by index */
+    uint64_t used;         /* those that have ever accepted one */
+    struct traced *traced; /* NULL until a probe is lost; the tracer owns it */
+    struct grace *grace;   /* of the holder */
     uint32_t announcer;
     uint32_t last_hop; /* hash of the node that answered last, or of the next hop probed last */
     uint32_t took_us, since_s;
@@ -110,3 +110,10 @@ const char *own_share_announcer(const struct monitor *m, const struct watched *w
 /* Replaces `f` if this node drops its share, and nothing else is known to fail. */
 void own_share_add_finding(const struct monitor *m, const struct watched *w, struct finding *f,
                            struct arena *a);
+
+/* --- monitor_failed_pods.c --- */
+
+void failed_pods_test(struct monitor *m, struct watched *w);
+/* Saves them only while the IP has a failure, so that a harmless one costs no write. */
+void failed_pods_save(const struct monitor *m, const struct watched *w);
+void failed_pods_recall(struct monitor *m, struct watched *w);

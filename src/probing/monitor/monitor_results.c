@@ -108,6 +108,7 @@ void monitor_report(struct monitor *m, struct watched *w, const char *text)
     if (f.cause != w->reported)
         w->since_s = (uint32_t)time(NULL);
     w->reported = (uint8_t)f.cause;
+    failed_pods_save(m, w);
     m->options.changed(m->options.arg, w->holder, &c);
 }
 

@@ -91,9 +91,10 @@ static const struct message service =
 static const struct message conditions =
     MESSAGE({1, FORM_BOOL, "ready", NULL}, {2, FORM_BOOL, "serving", NULL},
             {3, FORM_BOOL, "terminating", NULL});
+static const struct message target = MESSAGE({4, FORM_TEXT, "uid", NULL});
 static const struct message endpoint =
     MESSAGE({1, FORM_TEXTS, "addresses", NULL}, {2, FORM_MESSAGE, "conditions", &conditions},
-            {6, FORM_TEXT, "nodeName", NULL});
+            {4, FORM_MESSAGE, "targetRef", &target}, {6, FORM_TEXT, "nodeName", NULL});
 static const struct message endpoint_slice =
     MESSAGE({1, FORM_MESSAGE, "metadata", &object_meta}, {2, FORM_MESSAGES, "endpoints", &endpoint},
             {3, FORM_MESSAGES, "ports", &service_port}, {4, FORM_TEXT, "addressType", NULL});

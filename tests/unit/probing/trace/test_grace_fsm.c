@@ -14,6 +14,7 @@
 enum { OAK, ELM, FIR, PODS };
 
 static struct grace *grace;
+static bool publishes;
 static struct path_evidence e;
 static struct capture_summary *const oak = &e.nodes[0].summary;
 
@@ -27,7 +28,8 @@ static struct ip pod(uint32_t i)
     return ip_v4(0xc6120001 + i);
 }
 
-/* A letter for the Pod on each node: h is healthy, u is unready, and t terminates. */
+/* A letter for the Pod on each node: h is healthy, u is unready, t terminates, and n is an
+ * unready successor with the same IP. */
 static bool put(const char *states, bool is_local, int64_t seconds)
 {
     const char *addresses[PODS] = {"198.18.0.1", "198.18.0.2", "198.18.0.3"};
@@ -41,10 +43,12 @@ static bool put(const char *states, bool is_local, int64_t seconds)
     for (size_t i = 0; i < PODS && states[i] != '\0'; i++) {
         endpoints[i].node = nodes[i];
         endpoints[i].addresses = (struct string_list){&addresses[i], 1};
-        endpoints[i].conditions.serving = states[i] == 'u' ? TRI_FALSE : TRI_TRUE;
+        endpoints[i].conditions.serving = strchr("un", states[i]) != NULL ? TRI_FALSE : TRI_TRUE;
+        endpoints[i].uid = states[i] == 'n' ? "second" : "first";
         endpoints[i].conditions.terminating = states[i] == 't' ? TRI_TRUE : TRI_FALSE;
     }
-    return grace_update(&grace, &(struct grace_endpoints){{(void *)items, 1}, is_local, false},
+    return grace_update(&grace,
+                        &(struct grace_endpoints){{(void *)items, 1}, is_local, false, publishes},
                         at(seconds));
 }
 
@@ -52,6 +56,7 @@ static int tear_down(void **state)
 {
     (void)state;
     free(TAKE(grace));
+    publishes = false;
     return 0;
 }
 
@@ -91,6 +96,69 @@ static void a_hop_test_may_end_after_the_start(void **state)
     assert_false(grace_has_endpoint(grace, pod(OAK), at(30)));
     assert_false(put("h", false, 30));
     assert_null(grace);
+}
+
+static void a_pod_that_has_served_is_not_starting(void **state)
+{
+    /* The states of one Pod in turn, with - for none, and whether it is excused in the end. */
+    static const struct {
+        const char *history;
+        bool is_excused;
+    } rows[] = {{"hu", false},   {"hhhu", false}, {"uhu", false}, {"huuu", false},
+                {"huhu", false}, {"uu", true},    {"ht", true},   {"hut", true},
+                {"hn", true},    {"hun", true},   {"htn", true},  {"h-u", true}};
+
+    (void)state;
+    publishes = true;
+    for (size_t i = 0; i < 2 * ARRAY_SIZE(rows); i++) {
+        const char *history = rows[i / 2].history;
+        const bool is_excused = rows[i / 2].is_excused;
+        int64_t now = 0;
+
+        free(TAKE(grace));
+        for (const char *c = history; *c != '\0'; c++) {
+            now += i % 2 == 0 ? 1 : 60;
+            (void)put(*c == '-' ? "" : (char[]){*c, '\0'}, false, now);
+            assert_int_equal(grace_has_new_failure(grace),
+                             c > history && c[-1] == 'h' && *c == 'u');
+        }
+        if (grace_is_running(grace, at(now)) != is_excused ||
+            grace_has_endpoint(grace, pod(OAK), at(now)) != is_excused ||
+            grace_has_expired(grace, NULL, at(now)) == is_excused)
+            fail_msg("%s", history);
+    }
+}
+
+static void save(void *arg, uint32_t failed)
+{
+    assert_int_equal(*(uint32_t *)arg, 0);
+    *(uint32_t *)arg = failed;
+}
+
+static bool is_saved(void *arg, uint32_t failed)
+{
+    return *(uint32_t *)arg == failed;
+}
+
+static void a_failure_outlasts_the_process(void **state)
+{
+    uint32_t saved = 0;
+
+    (void)state;
+    publishes = true;
+    (void)put("huh", false, 0);
+    (void)put("uuh", false, 1);
+    grace_each_failed(grace, save, &saved);
+    free(TAKE(grace));
+    (void)put("nuh", false, 2);
+    assert_false(grace_recall(grace, is_saved, &saved));
+    free(TAKE(grace));
+    (void)put("uuh", false, 2);
+    assert_true(grace_recall(grace, is_saved, &saved));
+    assert_false(put("uuh", false, 3));
+    assert_false(grace_has_endpoint(grace, pod(OAK), at(3)));
+    assert_true(grace_has_endpoint(grace, pod(ELM), at(3)));
+    assert_false(grace_has_endpoint(grace, pod(FIR), at(3)));
 }
 
 /* Oak announces the IP, and 20 probes go to each Pod. */
@@ -175,6 +243,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(each_endpoint_has_its_own_time),
         TEST(new_pods_do_not_prolong_an_outage),
+        TEST(a_pod_that_has_served_is_not_starting),
+        TEST(a_failure_outlasts_the_process),
         TEST(a_hop_test_may_end_after_the_start),
         TEST(a_pod_explains_only_its_own_refusals),
         TEST(a_pod_in_the_host_network_is_not_a_firewall),
