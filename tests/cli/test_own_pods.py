@@ -8,7 +8,7 @@ import pytest
 
 from lab.bgp import bgp_peer
 from lab.objects import pod
-from test_causes import IPS, NAMESPACE, cluster, ready, server  # noqa: F401 - fixtures
+from test_causes import IPS, NAMESPACE, ago, cluster, ready, server  # noqa: F401 - fixtures
 
 CONTROLLER = {"app": "metallb", "component": "controller"}
 LOG = json.dumps({"level": "error", "msg": "cannot serve the metrics", "error": "port 9120: Address already in use"})
@@ -55,6 +55,24 @@ def test_explain_has_the_reason_if_no_speaker_runs(cluster):
     reject(cluster, 60)
     cluster.expect("broken", "violates PodSecurity")
     assert len(cluster.ask("status", "-o", "json").json["causes"]) == 1
+
+
+def young(made, age_s, phase="Running", **container):
+    made["metadata"]["creationTimestamp"] = ago(age_s)
+    made["spec"]["containers"][0].update(name="main", readinessProbe={"initialDelaySeconds": 10, "periodSeconds": 10})
+    state = {"running": {"startedAt": ago(age_s)}} if phase == "Running" else {"waiting": {"reason": "ContainerCreating"}}
+    return {**made, "status": {**ready("False"), "phase": phase, "containerStatuses": [{"name": "main", "state": state, **container}]}}
+
+
+@pytest.mark.parametrize(("age_s", "more", "problem"), [
+    (8, {}, ""), (40, {}, "readiness probe"), (8, {"phase": "Pending"}, ""), (300, {"phase": "Pending"}, "ContainerCreating"),
+    (8, {"phase": "Pending", "state": {"waiting": {"reason": "ErrImagePull"}}}, "cannot pull"),
+    (8, {"restartCount": 1, "lastState": {"terminated": {"exitCode": 255, "reason": "Unknown"}}}, ""),
+    (8, {"restartCount": 1, "lastState": {"terminated": {"exitCode": 137, "reason": "OOMKilled"}}}, "not ready")])
+def test_a_speaker_that_is_only_starting_is_no_problem(cluster, age_s, more, problem):
+    cluster.api.put("pods", young(pod(f"speaker-{cluster.third}", cluster.third), age_s, **more))
+    status = cluster.ask("status")
+    assert status.status == bool(problem) and (problem or f"note: the speaker is still starting on {cluster.third}") in status.out
 
 
 def test_a_speaker_whose_host_port_is_taken(cluster):

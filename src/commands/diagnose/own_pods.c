@@ -112,6 +112,14 @@ const char *own_pods_speaker_reason(const struct plan *p, const char *node, stru
     return reason_of(find_pod(p, "speaker", node, a), a);
 }
 
+bool own_pods_is_starting(const struct plan *p, const char *component, const char *node,
+                          struct arena *a)
+{
+    const json_t *pod = find_pod(p, component, node, a);
+
+    return workload_is_warming_up(pod) && !string_list_has(&p->reports.silent, node_of(pod));
+}
+
 /* --- a Pod that was not created --- */
 
 static int64_t newest_pod_ns(const struct plan *p, const char *component)

@@ -15,6 +15,9 @@ const struct problem *own_pods_no_speakers(const struct plan *p, struct arena *a
 /* Why the speaker for the node is not ready, as in "its Pod cannot be scheduled (...)". NULL if it
  * has no such Pod, or the reason is not known. */
 const char *own_pods_speaker_reason(const struct plan *p, const char *node, struct arena *a);
+/* Whether that Pod is unready only because it is new. `node` is NULL for any node. */
+bool own_pods_is_starting(const struct plan *p, const char *component, const char *node,
+                          struct arena *a);
 /* For speakers with the same reason, which may be NULL. */
 const struct problem *own_pods_speakers_not_ready(const struct plan *p, struct string_list nodes,
                                                   const char *reason, struct arena *a);

@@ -154,6 +154,7 @@ static void add_unready_speakers(struct cluster_status *s, const struct plan *p,
 static void check_speakers(struct cluster_status *s, const struct plan *p)
 {
     struct string_list waiting = names_new(s->arena, s->node_count);
+    struct string_list starting = names_new(s->arena, s->node_count);
     const char **reasons = arena_calloc(s->arena, s->node_count, sizeof(*reasons));
     const struct problem *refused = own_pods_speaker_refused(p, s->arena);
     size_t count = 0;
@@ -170,6 +171,9 @@ static void check_speakers(struct cluster_status *s, const struct plan *p)
         count += n->speaker != SPEAKER_NONE;
         if (off != NULL) {
             note_add(s, off, off);
+        } else if (n->speaker != SPEAKER_READY &&
+                   own_pods_is_starting(p, "speaker", n->name, s->arena)) {
+            starting.items[starting.count++] = n->name;
         } else if (n->speaker != SPEAKER_NONE && (string_list_has(&p->reports.silent, n->name) ||
                                                   node_reports_is_lost(&p->reports, n->name))) {
             problem_add(s, own_pods_trouble(p, n->name, s->arena));
@@ -181,6 +185,12 @@ static void check_speakers(struct cluster_status *s, const struct plan *p)
     if (count == 0) {
         problem_add(s, own_pods_no_speakers(p, s->arena));
         return;
+    }
+    if (starting.count > 0) {
+        const char *text =
+            arena_printf(s->arena, "the speaker is still starting on %s", names_text(s, starting));
+
+        note_add(s, text, text);
     }
     add_unready_speakers(s, p, waiting, reasons);
     if (refused != NULL && count < s->node_count)

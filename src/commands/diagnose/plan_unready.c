@@ -7,7 +7,8 @@
 
 static bool is_overdue(const json_t *pod)
 {
-    return workload_unready_s(pod) >= ENDPOINT_START_S && !workload_has_ended(pod);
+    return (workload_unready_s(pod) >= ENDPOINT_START_S || workload_was_ready(pod)) &&
+           !workload_has_ended(pod);
 }
 
 static const struct problem *published(const json_t *pod, const char *why, struct arena *a)
@@ -44,7 +45,19 @@ static const struct problem *overdue_problem(const json_t *pod, struct arena *a)
     return published(pod, text_str(&why), a);
 }
 
-/* A Pod that is unready for too long, unless another one has become unready more recently. */
+/* The problem of the first Pod that has been ready and no longer is, or NULL. */
+static const struct problem *first_failed(const json_t *pods, struct arena *a)
+{
+    for (size_t i = 0; i < json_array_size(pods); i++) {
+        const json_t *pod = json_array_get(pods, i);
+
+        if (workload_was_ready(pod) && !workload_has_ended(pod))
+            return overdue_problem(pod, a);
+    }
+    return NULL;
+}
+
+/* An unready Pod without an excuse, unless another one is starting. */
 static const json_t *all_overdue(const json_t *pods)
 {
     const json_t *found = NULL;
@@ -106,6 +119,7 @@ void plan_explain_unready(struct plan_steps *h, const struct view *v, const json
     const struct endpoint *e = endpoint_find(v->slices, endpoint_is_starting);
     const json_t *pod = e != NULL ? workload_worst_pod(pods, true, h->arena) : NULL;
     const json_t *overdue = e != NULL ? all_overdue(pods) : NULL;
+    const struct problem *failed = e != NULL ? first_failed(pods, h->arena) : NULL;
     struct evidence *to = &h->evidence;
 
     if (!endpoint_publishes_unready(&v->service->service))
@@ -123,6 +137,12 @@ void plan_explain_unready(struct plan_steps *h, const struct view *v, const json
     to->lacks_serving = endpoint_find(v->slices, endpoint_is_serving) == NULL;
     if (to->lacks_serving)
         to->stranded = stranded(v, h->arena);
+    if (to->failing != NULL || to->stranded != NULL)
+        return;
+    if (to->lacks_serving)
+        to->stranded = failed;
+    else if (overdue == NULL) /* another Pod is starting, which must not hide this one */
+        to->failing = failed;
 }
 
 /* --- their refusals --- */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Pods that get connections only because of publishNotReadyAddresses. Such a Pod explains its own
- * refusals for ENDPOINT_START_S, and no other failure.
+ * refusals for ENDPOINT_START_S, and no other failure. One that has been ready explains nothing.
  */
 #pragma once
 

@@ -45,8 +45,8 @@ struct evidence {
     /* From its Pods and their nodes. */
     const struct problem *starting;       /* a published endpoint does not serve */
     const struct problem *failing;        /* a published Pod crashes, or cannot start */
-    const struct problem *overdue;        /* all such Pods have been unready for too long */
-    const struct problem *stranded;       /* none serves, and all terminate or are on lost nodes */
+    const struct problem *overdue;        /* all such Pods were ready, or start for too long */
+    const struct problem *stranded;       /* none serves: they failed, terminate or are lost */
     bool lacks_serving;                   /* all endpoints are only published */
     bool lacks_endpoints;                 /* none is ready or serving */
     const struct problem *idle;           /* its workload is scaled to zero */

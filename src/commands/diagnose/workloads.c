@@ -298,6 +298,20 @@ bool workload_pod_fails(const json_t *pod)
     return failed_container(pod) != NULL;
 }
 
+/* The container has just started, and not because it had crashed. */
+static bool awaits_first_probe(const json_t *status, const json_t *spec)
+{
+    enum { REPORT_S = 5 }; /* for the kubelet to write the result */
+    const json_t *probe = workload_at(spec, "readinessProbe"),
+                 *end = workload_at(status, "lastState.terminated");
+
+    return (json_integer_value(workload_at(end, "exitCode")) == 0 ||
+            str_eq(workload_text(end, "reason"), "Unknown")) &&
+           age_of(status, "state.running.startedAt") - REPORT_S <
+               (int64_t)(int32_t)json_integer_value(workload_at(probe, "initialDelaySeconds")) +
+                   (int32_t)json_integer_value(workload_at(probe, "periodSeconds"));
+}
+
 static const char *container_problem(const json_t *status, const json_t *spec, struct arena *a)
 {
     const char *name = workload_text(status, "name");
@@ -359,6 +373,8 @@ const char *workload_pod_problem(const json_t *pod, struct arena *a)
         return arena_printf(a, "has failed (%s)", workload_text(pod, "status.reason"));
     if (failed_container(pod) != NULL)
         return container_problem(failed_container(pod), NULL, a);
+    if (str_eq(workload_text(pod, "status.phase"), "Running") && workload_is_warming_up(pod))
+        return "is still starting";
     problem = containers_problem(workload_at(pod, "status.initContainerStatuses"),
                                  workload_at(pod, "spec.initContainers"), a);
     if (problem == NULL)
@@ -430,6 +446,77 @@ int64_t workload_unready_s(const json_t *pod)
     return timestamp_parse(&ns, since) && ns / NS_PER_SEC < time(NULL)
                ? time(NULL) - ns / NS_PER_SEC
                : 0;
+}
+
+/* --- the past of a Pod --- */
+
+/* In seconds since the epoch; INT64_MAX if there is no such time. */
+static int64_t seconds_of(const char *text)
+{
+    int64_t ns;
+
+    return timestamp_parse(&ns, text) ? ns / NS_PER_SEC : INT64_MAX;
+}
+
+/* Whether the container can have been ready until that time, without a reboot since. */
+static bool ran_before(const json_t *status, const json_t *pod, int64_t unready)
+{
+    enum { ROUNDING_S = 2 };
+
+    if (seconds_of(workload_text(status, "state.running.startedAt")) < unready)
+        return true;
+    if (str_eq(workload_text(status, "lastState.terminated.reason"), "Unknown"))
+        return false;
+    if (seconds_of(workload_text(status, "state.terminated.startedAt")) < unready ||
+        seconds_of(workload_text(status, "lastState.terminated.startedAt")) < unready)
+        return true;
+    /* Earlier runs are not listed. A Pod that was never ready is unready since its startTime. */
+    return json_integer_value(workload_at(status, "restartCount")) > 0 &&
+           seconds_of(workload_text(pod, "status.startTime")) < unready - ROUNDING_S;
+}
+
+bool workload_was_ready(const json_t *pod)
+{
+    const json_t *statuses = workload_at(pod, "status.containerStatuses");
+    const json_t *sandbox =
+        item_with(workload_at(pod, "status.conditions"), "type", "PodReadyToStartContainers");
+    const int64_t created = seconds_of(workload_text(sandbox, "lastTransitionTime"));
+    const char *since = workload_unready_since(pod);
+    const int64_t unready = seconds_of(since != NULL ? since : "");
+
+    if (unready == INT64_MAX || (created != INT64_MAX && created >= unready))
+        return false;
+    for (size_t i = 0; i < json_array_size(statuses); i++) {
+        if (!ran_before(json_array_get(statuses, i), pod, unready))
+            return false;
+    }
+    return json_array_size(statuses) > 0;
+}
+
+bool workload_is_warming_up(const json_t *pod)
+{
+    enum { CREATION_S = 60 }; /* to be scheduled, and to pull a small image */
+    const json_t *statuses = workload_at(pod, "status.containerStatuses");
+    const json_t *scheduled =
+        item_with(workload_at(pod, "status.conditions"), "type", "PodScheduled");
+    bool is_waiting = false;
+
+    if (workload_has_ended(pod) || workload_pod_fails(pod) || workload_was_ready(pod) ||
+        str_eq(workload_text(scheduled, "status"), "False"))
+        return false;
+    if (str_eq(workload_text(pod, "status.phase"), "Pending"))
+        return age_of(pod, "metadata.creationTimestamp") < CREATION_S;
+    for (size_t i = 0; i < json_array_size(statuses); i++) {
+        const json_t *status = json_array_get(statuses, i);
+
+        if (json_is_true(workload_at(status, "ready")))
+            continue;
+        if (!awaits_first_probe(status, item_with(workload_at(pod, "spec.containers"), "name",
+                                                  workload_text(status, "name"))))
+            return false;
+        is_waiting = true;
+    }
+    return is_waiting;
 }
 
 const json_t *workload_named(const json_t *list, const char *name)

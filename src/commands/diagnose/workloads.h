@@ -66,4 +66,8 @@ const json_t *workload_worst_pod(const json_t *pods, bool prefers_new, struct ar
 /* When the Pod became unready; "" if that is not known, and NULL if it is ready. */
 const char *workload_unready_since(const json_t *pod);
 int64_t workload_unready_s(const json_t *pod); /* the seconds since then, or 0 and -1 */
+/* It is unready, but has been ready since its node booted. Restarts of containers do not count. */
+bool workload_was_ready(const json_t *pod);
+/* It is unready only because it is new, so that its readiness probes are not due yet. */
+bool workload_is_warming_up(const json_t *pod);
 const json_t *workload_named(const json_t *list, const char *name); /* or NULL */
