@@ -262,6 +262,8 @@ void plan_explain_answers(struct plan_steps *h, const struct plan *p,
             const struct witnessed w = result_for(h, p, i, v->addrs[k], from);
 
             results[h->evidence.result_count++] = w;
+            if (p->is_cluster && p->cfg != NULL)
+                plan_suspect_external(h, &w.finding, &p->services[i]);
             plan_steps_conclude(h);
             if (!h->announced && w.finding.cause != CAUSE_HELD)
                 continue;

@@ -506,7 +506,8 @@ static const struct problem *root_of(const struct cluster_status *s, const struc
     if (h->cause == CAUSE_GOSSIP)
         return problem_of(s, "gossip");
     if (e->defect != NULL || e->partial_defect != NULL || e->failing != NULL ||
-        cause_is_conflict(h->cause))
+        cause_is_conflict(h->cause) || h->problem->code == PROBLEM_EXTERNAL_ENDPOINT ||
+        (root == NULL && h->problem->code == PROBLEM_POD_NOT_READY))
         return NULL;
     for (size_t i = 0; root == NULL && i < e->result_count; i++)
         root = failed_hop(&e->results[i].finding, slices, h->arena);
@@ -549,6 +550,8 @@ static const char *remark_on(const struct plan_steps *h, struct arena *a)
                    ? "one of its Pods is terminating"
                : e->overdue != NULL ? "it is announced, but a Pod stays unready"
                                     : "it is announced, and its Pods are starting";
+    if (h->problem != NULL && h->problem->code == PROBLEM_EXTERNAL_ENDPOINT)
+        return arena_printf(a, "probes fail, and %s", gist_of(h->problem->brief, a));
     if (h->cause == CAUSE_NEVER_ANSWERED)
         return e->shared != NULL
                    ? arena_printf(a, "probes fail, and %s", gist_of(e->shared->brief, a))

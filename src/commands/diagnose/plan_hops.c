@@ -132,6 +132,51 @@ void plan_hops_name(struct finding *f, const struct decide_service *s, struct ar
     f->problem = with_pod(f, s->slices, a);
 }
 
+/* --- endpoints outside the cluster --- */
+
+static bool has_replied(const struct finding *f, struct ip ip)
+{
+    for (size_t i = 0; i < f->edge_count; i++) {
+        if (f->edges[i].hop == HOP_ENDPOINT && ip_eq(f->edges[i].endpoint, ip) &&
+            f->edges[i].passed > 0)
+            return true;
+    }
+    return false;
+}
+
+void plan_suspect_external(struct plan_steps *h, const struct finding *f,
+                           const struct decide_service *s)
+{
+    struct endpoint_list all;
+    const char **names, *list;
+    size_t count = 0;
+
+    if (s->service->service.selector.count > 0 || f->problem == NULL ||
+        (f->cause == CAUSE_DEGRADED
+             ? f->edge_count == 0 || f->problem->code == PROBLEM_NODE_REFUSES ||
+                   f->problem->code == PROBLEM_POD_REFUSES
+             : f->clients_served > 0 || (f->cause != CAUSE_SILENT && f->cause != CAUSE_REJECTED &&
+                                         f->cause != CAUSE_NEVER_ANSWERED)))
+        return;
+    all = endpoint_pods(s->slices, f->ip.family, endpoint_is_staying, h->arena);
+    names = arena_calloc(h->arena, all.count, sizeof(*names));
+    for (size_t i = 0; i < all.count; i++) {
+        const struct endpoint *e = all.items[i];
+
+        if (has_replied(f, ip_of(e)))
+            continue;
+        if (*e->node != '\0' || !str_empty(e->pod))
+            return; /* a Pod fails as well */
+        names[count++] = e->addresses.items[0];
+    }
+    if (count == 0)
+        return;
+    list = arena_printf(h->arena, "its endpoint%s %s", count > 1 ? "s" : "",
+                        problem_names(names, count, h->arena));
+    plan_suspect(h, (struct suspect){.problem = PROBLEM(h->arena, EXTERNAL_ENDPOINT, list),
+                                     .when = IF_PORT_FAILS});
+}
+
 /* --- steps --- */
 
 static const char *name_of(const struct path_edge *e, const struct decide_service *s,

@@ -12,6 +12,11 @@ void plan_hops_name(struct finding *f, const struct decide_service *s, struct ar
 void plan_explain_hops(struct plan_steps *h, const struct finding *f,
                        const struct decide_service *s);
 
+/* Suspects the hand-written endpoints outside the cluster that may explain the finding. A host that
+ * does not respond to ARP or NDP looks like a node that drops or rejects the packets. */
+void plan_suspect_external(struct plan_steps *h, const struct finding *f,
+                           const struct decide_service *s);
+
 /* A port of a Pod that may be probed directly. */
 struct pod_port {
     struct ip ip;

@@ -72,6 +72,7 @@ static const struct {
     [PROBLEM_NO_PROXY] = {.blames = PROXY},
     [PROBLEM_PROXY_NOT_READY] = {.blames = PROXY},
     [PROBLEM_NETWORK_POLICY] = {.blames = POLICY},
+    [PROBLEM_EXTERNAL_ENDPOINT] = {.blames = POD_NETWORK},
     [PROBLEM_TARGET_PORT] = {.blames = POD_PORT},
     [PROBLEM_TARGET_PORT_UNDECLARED] = {.blames = POD_PORT},
     [PROBLEM_PORT_PROTOCOL] = {.blames = POD_PORT},
