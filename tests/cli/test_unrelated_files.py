@@ -250,3 +250,25 @@ def test_ciphertext_is_not_printed(steellb, repository):
     assert result.status == 1
     assert steellb("plan", "-o", "json", "-f", root).json["unseen"] == [
         "HelmRelease a", "HelmRelease in release.sops.yaml", "IPAddressPool in pool.sops.yaml", "all.sops.yaml"]
+
+
+TEMPLATES = [
+    "%{ if local ~}\n  a: b\n%{ endif ~}", "hosts:\n  %{~ for h in hosts ~}\n  - ${h}\n  %{~ endfor ~}", "a: %{if b}1%{else}2%{endif}",
+    'a: "%{ if b == "c" }d%{ endif }"', "a: |\n  b\n%{ if c }\n  d\n%{ endif }", "${yamlencode({\n  a = 1\n})}", "  ${extra}\na: b",
+    'a: ${b ? "c" : "d"}', "  ${ if .ClusterValues.local }\n  a: b\n  ${ end }", "${- range .A }\na: b\n${- end }", "$EXTRA", "$(extra)",
+    "<% if a %>\nb: c\n<% end %>", 'a: "<%= ENV["B"] %>"', "a: @IP@", "a: @b.c@", "a: %%IP%%", "{# a comment #}", "[% if a %]",
+    "[[ if .a ]]\nb: c\n[[ end ]]"]
+
+
+@pytest.mark.parametrize("place", ["file", "Application"])
+@pytest.mark.parametrize("lines", TEMPLATES, ids=range(len(TEMPLATES)))
+def test_other_template_languages(edit, place, lines):
+    old, new = (PLACES[place](values + lines + "\n") for values in (VALUES, VALUES.replace("2.5", "2.99")))
+    assert [result.status for result in edit(old, old)] == [0, 0]
+    assert [result.status for result in edit(old, new)] == [4, 0]
+
+
+@pytest.mark.parametrize("line", [
+    "a: ${B}", "a: ${B:=c d}", "${A}: b", "a: b@example.com", "a: b %{Referer}i $host", "a: |\n  ${B}", "a: '<%'"])
+def test_a_placeholder_does_not_hide_a_mistake_in_values(edit, line):
+    assert [result.status for result in edit(VALUES, f"{VALUES}{line}\nimage: [a\n")] == [2, 2]

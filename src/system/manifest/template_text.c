@@ -47,20 +47,64 @@ static bool opens_block(const char *line)
     return len > 1 && strchr("|>", line[len - 1]) != NULL && line[len - 2] == ' ';
 }
 
-/* Returns false if the line has an action outside of quotes. */
+/* Go and Jinja, Terraform, ERB, and Jinja with other delimiters. */
+static bool begins_action(const char *at)
+{
+    static const char *const signs[] = {"{{", "{%", "{#", "<%", "[%"};
+    static const char *const keywords[] = {"if", "else", "for", "end"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(signs); i++) {
+        if (begins_with(at, signs[i]))
+            return true;
+    }
+    for (size_t i = 0; begins_with(at, "%{") && i < ARRAY_SIZE(keywords); i++) {
+        if (begins_with(at + 2 + strspn(at + 2, "~ "), keywords[i]))
+            return true;
+    }
+    /* Unlike a variable, an expression of Terraform or Fleet has a blank or a call. */
+    return begins_with(at, "${") && strchr(" (\r", at[2 + strcspn(at + 2, " (\r}:$")]) != NULL;
+}
+
+/* The length of the placeholder at the start of the text, or 0. */
+static size_t placeholder_len(const char *at)
+{
+    static const char *const pairs[][2] = {{"${", "}"},  {"{{", "}}"}, {"%{", "}"},
+                                           {"<%", "%>"}, {"$(", ")"},  {"[[ ", " ]]"}};
+    const size_t signs = *at == '\0' || strchr("@%$", *at) == NULL ? 0 : at[1] == *at ? 2 : 1;
+    size_t len = signs;
+
+    for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
+        const char *end = begins_with(at, pairs[i][0]) ? strstr(at, pairs[i][1]) : NULL;
+
+        if (end != NULL)
+            return (size_t)(end - at) + strlen(pairs[i][1]);
+    }
+    while (signs > 0 &&
+           (isalnum((unsigned char)at[len]) || (at[len] != '\0' && strchr("_.-", at[len]) != NULL)))
+        len++;
+    if (len == signs)
+        return 0;
+    if (strncmp(at + len, at, signs) == 0) /* @NAME@ and %%NAME%% */
+        return len + signs;
+    return *at == '$' ? len : 0;
+}
+
+/* Returns false if the line has an action outside of quotes. A placeholder that begins a line
+ * without a key stands for whole lines, and so counts as an action. */
 static bool add_masked(struct text *out, const char *line)
 {
+    const char *first = line + strspn(line, " \t");
     char quote = '\0';
 
     for (const char *at = line; *at != '\0'; at++) {
-        const char *closing = begins_with(at, "${") ? "}" : begins_with(at, "{{") ? "}}" : NULL;
-        const char *end = closing != NULL ? strstr(at, closing) : NULL;
+        const size_t len = placeholder_len(at);
 
-        if (quote == '\0' && (begins_with(at, "{{") || begins_with(at, "{%")))
+        if ((quote == '\0' && begins_action(at)) ||
+            (at == first && len > 0 && strchr(at + len, ':') == NULL))
             return false;
-        if (end != NULL) {
+        if (len > 0) {
             text_add(out, "x");
-            at = end + strlen(closing) - 1;
+            at += len - 1;
             continue;
         }
         if (*at == quote)
@@ -86,6 +130,13 @@ static bool is_yaml(const char *text)
     }
 }
 
+static bool has_placeholder(const char *text)
+{
+    while (*text != '\0' && !begins_action(text) && placeholder_len(text) == 0)
+        text++;
+    return *text != '\0';
+}
+
 bool text_is_template(const char *text)
 {
     CLEANUP(text_done) struct text masked = {0};
@@ -93,14 +144,14 @@ bool text_is_template(const char *text)
     bool is_in_block = false;
     size_t block_indent = 0; /* of the line that has opened it */
 
-    if (strstr(text, "{{") == NULL && strstr(text, "${") == NULL && strstr(text, "{%") == NULL)
+    if (!has_placeholder(text))
         return false;
     for (char *rest = copy, *line; (line = strsep(&rest, "\n")) != NULL;) {
         const size_t indent = strspn(line, " \r");
 
         is_in_block = is_in_block && (indent > block_indent || line[indent] == '\0');
         if (is_in_block) {
-            text_add(&masked, begins_with(line + indent, "{{") ? "" : line);
+            text_add(&masked, begins_action(line + indent) ? "" : line);
         } else if (add_masked(&masked, line)) {
             is_in_block = opens_block(line);
             block_indent = strspn(line, " -");
