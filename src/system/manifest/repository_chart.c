@@ -24,6 +24,15 @@ static const struct chart_kind {
     {"communities", "metallb.io/v1beta1", OBJ_COMMUNITY},
 };
 
+bool repository_is_chart_key(const char *key)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
+        if (str_eq(key, kinds[i].key))
+            return true;
+    }
+    return false;
+}
+
 /* The chart turns numbers and booleans into strings. */
 static json_t *strings_of(json_t *map)
 {
@@ -197,6 +206,7 @@ void repository_add_chart_objects(struct manifest *m)
     struct repository *r = m->repository;
     const size_t first = r->document_count;
 
+    repository_note_nulls(r);
     for (size_t i = 0; i < r->value_count; i++)
         add_from(m, first, r->values[i]);
     for (size_t i = 0; i < first; i++) {

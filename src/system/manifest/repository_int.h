@@ -147,6 +147,11 @@ void repository_check_inline_values(struct repository *r);
 
 /* Adds the objects that SteelLB's chart would render from its values. After repository_build. */
 void repository_add_chart_objects(struct manifest *m);
+bool repository_is_chart_key(const char *key); /* of `config`, such as "ipAddressPools" */
+
+/* --- repository_nulls.c --- */
+
+void repository_note_nulls(struct repository *r);
 bool repository_has_chart_objects(json_t *values);
 
 /* --- repository_unrendered.c --- */
