@@ -70,3 +70,54 @@ def test_a_gateway_in_a_pool(tmp_path, value, ip, name):
 def test_explain_names_the_fault(tmp_path):
     _, said = run(tmp_path, "explain", "web", objects=[advertisement("a", "router"), node("oak"), endpoints("web", ["oak"])])
     assert '"router" is not the IP of a router' in said and "announce" in said
+
+
+def against(tmp_path, old, new, *options, user=None):
+    for name, objects in ("old", old), ("new", new):
+        (tmp_path / name).mkdir(exist_ok=True)
+        (tmp_path / name / "all.yaml").write_text(
+            yaml.safe_dump_all([pool("dmz", "203.0.113.240/28"), user or service("web", selector={"app": "web"}), *objects]))
+    return steellb("plan", "--against", tmp_path / "old", "-f", tmp_path / "new", *options)
+
+
+WORKING = advertisement("a", "203.0.113.1,2001:db8::1")
+
+
+@pytest.mark.parametrize("new", [advertisement("a", "203.0.113.1/24"), advertisement("a", "2001:db8::1"), l2_advertisement()])
+def test_a_plan_reports_a_lost_gateway(tmp_path, new):
+    done = against(tmp_path, [WORKING], [new])
+    assert done.returncode == 3 and "default/web  203.0.113.240 loses its gateway 203.0.113.1" in done.stdout
+    assert "No address" not in done.stdout
+    assert yaml.safe_load(against(tmp_path, [WORKING], [new], "-o", "json").stdout)["lostGateways"] == [
+        {"namespace": "default", "name": "web", "address": "203.0.113.240", "gateway": "203.0.113.1"}]
+    assert against(tmp_path, [WORKING], [new], user=node("oak")).returncode == 0
+
+
+@pytest.mark.parametrize("name", ["a", "renamed"])
+@pytest.mark.parametrize(("gateway", "status"), [("203.0.113.1", 0), ("203.0.113.2", 0), ("${GATEWAY}", 4)])
+def test_a_replaced_gateway_is_not_lost(tmp_path, name, gateway, status):
+    assert against(tmp_path, [WORKING], [advertisement(name, gateway)]).returncode == status
+
+
+def test_the_gateway_of_another_link_is_no_replacement(tmp_path):
+    old, new = ([advertisement("a", "203.0.113.1", interfaces=["eth1"]), advertisement("b", value, interfaces=["eth2"])]
+                for value in ("198.18.0.1", "198.18.0"))
+    assert "loses its gateway 198.18.0.1" in against(tmp_path, old, new).stdout
+
+
+@pytest.mark.parametrize("asked", [{}, {"loadBalancerIP": "203.0.113.241"}, {"annotations": {"metallb.io/address-pool": "dmz"}}])
+def test_the_service_of_a_chart_loses_its_gateway(tmp_path, asked):
+    release = {"apiVersion": "helm.toolkit.fluxcd.io/v2", "kind": "HelmRelease", "metadata": {"name": "web"},
+               "spec": {"values": {"service": {"type": "LoadBalancer", **asked}}}}
+    done = against(tmp_path, [WORKING], [l2_advertisement()], user=release)
+    assert done.returncode == 3 and done.stdout.count("loses its gateway") == 1
+
+
+def test_a_variable_is_no_mistake_but_must_not_change_unnoticed(tmp_path):
+    made = advertisement("a", "${GATEWAY}")
+    old, new = ({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "settings"}, "data": {"GATEWAY": value}}
+                for value in ("203.0.113.1", "none"))
+    assert warnings(tmp_path, made) == []
+    assert against(tmp_path, [made, old], [made, old]).returncode == 0
+    assert against(tmp_path, [made, old], [made, new]).returncode == 4
+    assert against(tmp_path, [made], [l2_advertisement()]).returncode == 4

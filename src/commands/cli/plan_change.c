@@ -81,7 +81,7 @@ static json_t *requests_json(const struct unrendered_diff *d)
     static const char *const outcomes[] = {
         [REQUEST_GETS] = "gets",           [REQUEST_MOVES] = "moves",
         [REQUEST_LOSES] = "loses",         [REQUEST_UNANNOUNCED] = "unannounced",
-        [REQUEST_POOL_GOES] = "pool-goes",
+        [REQUEST_POOL_GOES] = "pool-goes", [REQUEST_NO_GATEWAY] = "loses-gateway",
     };
     json_t *array = json_array();
 
@@ -144,6 +144,23 @@ static json_t *owners_json(const struct diff *d)
     return array;
 }
 
+static json_t *lost_gateways_json(const struct diff *d)
+{
+    json_t *array = json_array();
+
+    for (size_t i = 0; i < d->lost_gateway_count; i++) {
+        const struct lost_gateway *c = &d->lost_gateways[i];
+        json_t *o = json_object();
+
+        report_json_put(o, "namespace", c->namespace);
+        report_json_put(o, "name", c->name);
+        report_json_put(o, "address", ip_format(c->address).s);
+        report_json_put(o, "gateway", ip_format(c->gateway).s);
+        json_array_append_new(array, o);
+    }
+    return array;
+}
+
 static json_t *attributes_or_null(const struct bgp_route *r, struct arena *a)
 {
     json_t *o;
@@ -181,6 +198,7 @@ void diff_print_json(FILE *out, const struct diff *d, const struct fault_list *a
     report_json_assumed(out, assumed);
     report_json_unless_empty(out, "configuration", edits_json(d));
     report_json_unless_empty(out, "requests", requests_json(&d->unrendered));
+    report_json_unless_empty(out, "lostGateways", lost_gateways_json(d));
     report_json_unless_empty(out, "unseen", unseen_json(d));
     report_json_unless_empty(out, "notEvaluated", report_json_strings(&d->unevaluated));
     fputs(",\n\"addresses\": ", out);
@@ -251,6 +269,10 @@ static void request_line(struct text *t, const struct request_change *c)
     case REQUEST_UNANNOUNCED:
         text_printf(t, "%s is no longer announced", ip_format(c->from).s);
         break;
+    case REQUEST_NO_GATEWAY:
+        text_printf(t, "%s loses its gateway",
+                    c->from.family != IP_NONE ? ip_format(c->from).s : "its pool");
+        break;
     case REQUEST_POOL_GOES:
         text_add(t, "its address is lost, since none that it can have remains in a pool");
         break;
@@ -273,7 +295,7 @@ static void print_requests(const struct term *t, const struct unrendered_diff *d
 
 static void print_addresses(const struct term *t, const struct diff *d)
 {
-    if (d->address_count + d->unrendered.count > 0)
+    if (d->address_count + d->lost_gateway_count + d->unrendered.count > 0)
         term_print(t, TERM_BOLD, "addresses\n");
     for (size_t i = 0; i < d->address_count; i++) {
         const struct address_change *c = &d->addresses[i];
@@ -282,6 +304,12 @@ static void print_addresses(const struct term *t, const struct diff *d)
         address_line(&line, c);
         term_print(t, c->from_count > 0 ? TERM_NOTICE : TERM_GOOD, "  %s/%s  %s\n", c->namespace,
                    c->name, text_str(&line));
+    }
+    for (size_t i = 0; i < d->lost_gateway_count; i++) {
+        const struct lost_gateway *c = &d->lost_gateways[i];
+
+        term_print(t, TERM_NOTICE, "  %s/%s  %s loses its gateway %s\n", c->namespace, c->name,
+                   ip_format(c->address).s, ip_format(c->gateway).s);
     }
     print_requests(t, &d->unrendered);
 }
@@ -338,6 +366,17 @@ static const char *calm_words(const struct diff *d)
                : "No address or route of a Service in these files changes.";
 }
 
+static const char *harm_words(const struct diff *d)
+{
+    bool loses_gateway = d->lost_gateway_count > 0;
+
+    for (size_t i = 0; i < d->unrendered.count; i++)
+        loses_gateway |= d->unrendered.changes[i].outcome == REQUEST_NO_GATEWAY;
+    if (d->unannounced_count > 0)
+        return "move, vanish or not be announced";
+    return loses_gateway ? "move, vanish or lose its gateway" : "move or vanish";
+}
+
 void diff_print_text(const struct term *t, const struct diff *d, const struct fault_list *assumed)
 {
     CLEANUP(fault_list_done) struct fault_list faults = {0};
@@ -365,13 +404,11 @@ void diff_print_text(const struct term *t, const struct diff *d, const struct fa
     if (d->unevaluated.count > 0)
         term_print(t, TERM_NOTICE,
                    "This plan is incomplete, because part of the input was not evaluated.\n");
-    else if (d->address_count + d->owner_count + d->route_count + d->unrendered.count == 0)
+    else if (!d->disturbs &&
+             d->address_count + d->owner_count + d->route_count + d->unrendered.count == 0)
         term_print(t, TERM_PLAIN, "%s\n", calm_words(d));
     if (d->disturbs)
-        term_print(t, TERM_BAD,
-                   d->unannounced_count > 0
-                       ? "An address that is in use would move, vanish or not be announced.\n"
-                       : "An address that is in use would move or vanish.\n");
+        term_print(t, TERM_BAD, "An address that is in use would %s.\n", harm_words(d));
 }
 
 int diff_exit_status(const struct diff *d)

@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "base/text.h"
+#include "model/annotations.h"
 #include "model/json_text.h"
 #include "model/yaml_json.h"
 
@@ -323,4 +324,14 @@ void unrendered_list_done(struct unrendered_list *list)
     free(list->items);
     arena_free(list->arena);
     *list = (struct unrendered_list){0};
+}
+
+const char *unrendered_gateway(const struct unrendered_list *list, const struct meta *m)
+{
+    const char *text = list != NULL ? label_find(&m->annotations, ANNOTATION_GATEWAY) : NULL;
+
+    if (text == NULL ||
+        (strstr(text, "${") == NULL && strstr(text, "{{") == NULL && strstr(text, "ENC[") == NULL))
+        return NULL;
+    return text;
 }

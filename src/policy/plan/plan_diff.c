@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "base/text.h"
 #include "decide/decide_node.h"
+#include "plan/gateway_loss.h"
 #include "plan/plan.h"
 
 #include <stdlib.h>
@@ -179,6 +180,26 @@ static void compare_reach(struct diff *d, size_t i, size_t k)
     }
 }
 
+static void compare_gateways(struct diff *d, size_t i, size_t k)
+{
+    const struct ipam_service *old = &d->old->allocations[i], *s = &d->new->allocations[k];
+
+    if (d->old->cfg == NULL || is_not_assigned_yet(d, old))
+        return;
+    for (size_t n = 0; n < s->verdict.addr_count; n++) {
+        const struct ip address = s->verdict.addrs[n];
+        const struct ip gateway = gateway_loss(d->old, d->new, address);
+
+        if (gateway.family == IP_NONE || !holds(&old->verdict, address))
+            continue;
+        d->disturbs = true;
+        d->lost_gateways = array_grow(d->lost_gateways, &d->lost_gateway_cap,
+                                      d->lost_gateway_count + 1, sizeof(*d->lost_gateways));
+        d->lost_gateways[d->lost_gateway_count++] = (struct lost_gateway){
+            s->service->meta.namespace, s->service->meta.name, address, gateway};
+    }
+}
+
 static int allocation_cmp(const struct ipam_service *a, const struct ipam_service *b)
 {
     const struct meta *x = &a->service->meta, *y = &b->service->meta;
@@ -204,6 +225,7 @@ static void compare_services(struct diff *d)
         } else {
             compare_addresses(d, &old->allocations[i], &new->allocations[k]);
             compare_owners(d, i, k);
+            compare_gateways(d, i, k);
             compare_reach(d, i++, k++);
         }
     }
@@ -358,6 +380,7 @@ void diff_done(struct diff *d)
     free(d->addresses);
     free(d->owners);
     free(d->unannounced);
+    free(d->lost_gateways);
     free(d->routes);
     fault_list_done(&d->warnings);
     arena_free(d->arena);

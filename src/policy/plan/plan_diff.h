@@ -26,6 +26,11 @@ struct address_of_service {
     struct ip address;
 };
 
+struct lost_gateway {
+    const char *namespace, *name;
+    struct ip address, gateway;
+};
+
 /* A route as a router sees it, regardless of the Services behind it. NULL: no such route. */
 struct route_change {
     const char *node;
@@ -38,7 +43,8 @@ struct diff {
     struct arena *arena;
     const struct plan *old, *new;
     bool comparable; /* neither plan has faults, except that a cluster's old one may */
-    bool disturbs;   /* an address in use moves, is lost or no longer announced */
+    bool disturbs; /* an address in use moves, is lost, is no longer announced or loses its gateway
+                    */
     struct edits edits;
     struct unrendered_diff unrendered;
     struct string_list unevaluated; /* why the result may be incomplete */
@@ -49,6 +55,8 @@ struct diff {
     /* Addresses that Services keep, but that no node announces any more. */
     struct address_of_service *unannounced;
     size_t unannounced_count, unannounced_cap;
+    struct lost_gateway *lost_gateways;
+    size_t lost_gateway_count, lost_gateway_cap;
     struct route_change *routes;
     size_t route_count, route_cap;
     struct fault_list warnings; /* of the new plan, without those of the old one */

@@ -2,6 +2,7 @@
 #include "plan/plan_unrendered.h"
 
 #include "base/map.h"
+#include "plan/gateway_loss.h"
 
 #include <string.h>
 
@@ -172,6 +173,8 @@ static void compare_address(const struct comparison *c, const char *path, struct
         change = (struct request_change){.outcome = REQUEST_LOSES, .path = path, .from = ip};
     else if (is_advertised(before) && !is_advertised(after))
         change.outcome = REQUEST_UNANNOUNCED;
+    else if (gateway_loss(c->old, c->new, ip).family != IP_NONE)
+        change.outcome = REQUEST_NO_GATEWAY;
     else
         return;
     add_change(c, change);
@@ -218,6 +221,15 @@ static bool loses_its_pools(const struct comparison *c, const char *name)
     return count > 0;
 }
 
+static bool loses_gateway(const struct comparison *c, const struct pool *p)
+{
+    for (size_t i = 0; p != NULL && i < p->prefix_count; i++) {
+        if (gateway_loss(c->old, c->new, p->prefixes[i].addr).family != IP_NONE)
+            return true;
+    }
+    return false;
+}
+
 static void compare_pools(const struct comparison *c)
 {
     size_t count = c->diff->count;
@@ -229,9 +241,14 @@ static void compare_pools(const struct comparison *c)
 
         if (r->is_pool && loses_its_pools(c, r->text))
             add_change(c, (struct request_change){.outcome = REQUEST_POOL_GOES, .path = r->path});
+        else if (r->is_pool && loses_gateway(c, snapshot_pool_find(c->old->cfg, r->text)))
+            add_change(c, (struct request_change){.outcome = REQUEST_NO_GATEWAY, .path = r->path});
     }
     if (c->diff->count == count && loses_its_pools(c, NULL))
         add_change(c, (struct request_change){.outcome = REQUEST_POOL_GOES, .path = ""});
+    else if (c->before->request_count == 0 && c->old->cfg->pool_count == 1 &&
+             loses_gateway(c, c->old->cfg->pools))
+        add_change(c, (struct request_change){.outcome = REQUEST_NO_GATEWAY, .path = ""});
 }
 
 static void each_address(const struct comparison *c, const struct unrendered *u,

@@ -13,6 +13,7 @@ enum request_outcome {
     REQUEST_LOSES,       /* `from` is in no pool any more */
     REQUEST_UNANNOUNCED, /* the pool of `from` has no advertisement any more */
     REQUEST_POOL_GOES,   /* none is requested, and no address remains that it can have */
+    REQUEST_NO_GATEWAY,  /* `from`, or else the requested pool, loses its gateway */
 };
 
 struct request_change {
