@@ -375,3 +375,17 @@ def test_command_line(net, args, words):
     process = Process(net, "oak", Folder(net.folder + "/empty").path, *args)
     assert process.until_exit() in (1, 2)
     assert words in process.log()
+
+
+def test_changed_metadata_is_logged_only_for_debugging(net):
+    nodes = Nodes(net, NODES[:3])
+    quiet, verbose, changed = nodes.names
+    for name in nodes.names:
+        nodes.start(name, *(["--log-level=debug"] if name == verbose else []))
+        nodes.processes[name].ready()
+    until(nodes.all_alive, PATIENCE, "all know each other")
+    net.run(changed, "ip", "addr", "add", "198.18.7.1/24", "dev", "eth0")
+    nodes.processes[verbose].until_log("NodeUpdate", changed)
+    net.run(changed, "ip", "link", "set", "eth1", "down")
+    nodes.processes[quiet].until_log("NodeLeave", changed)
+    assert "NodeUpdate" not in nodes.processes[quiet].log()

@@ -332,13 +332,14 @@ static const char *event_name(enum gossip_action_kind kind)
                                        : "NodeUpdate";
 }
 
-/* Message and keys are MetalLB's. */
+/* Message and keys are MetalLB's. Unlike there, metadata changes often, so an update is no news. */
 static void log_event(const char *name, struct gossip_addr addr, enum gossip_action_kind kind)
 {
     struct endpoint at = {addr.ip, addr.port};
 
-    log_info("node event - forcing sync", F_S("node addr", endpoint_format(at).s),
-             F_S("node name", name), F_S("node event", event_name(kind)));
+    LOG_AT(kind == GOSSIP_TELL_JOIN || kind == GOSSIP_TELL_LEAVE ? LOG_INFO : LOG_DEBUG,
+           "node event - forcing sync", F_S("node addr", endpoint_format(at).s),
+           F_S("node name", name), F_S("node event", event_name(kind)));
 }
 
 static void on_gossip(void *arg, enum gossip_action_kind kind, const char *name,
