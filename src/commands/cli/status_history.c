@@ -5,6 +5,7 @@
 #include "cli/pod_exec.h"
 #include "cli/print.h"
 #include "decide/decide.h"
+#include "diagnose/last_failover.h"
 #include "model/json_text.h"
 #include "model/service_parts.h"
 #include "plan/plan_reports.h"
@@ -322,6 +323,7 @@ void status_history_cause(struct text *why, const json_t *change)
         text_add(why, why->len > 0 ? "; " : "");
         text_add_count(why, (size_t)kept_of(change), "connection was kept",
                        "connections were kept");
+        text_add(why, KEPT_COUNT_SOURCE);
     }
 }
 

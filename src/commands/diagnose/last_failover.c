@@ -59,6 +59,7 @@ static const char *text_of(const struct failover_part *f, struct arena *a)
     if (f->connections > 0) {
         text_printf(&t, "%s%s", f->addresses > 0 ? ", and " : "", at_least);
         text_add_count(&t, (size_t)f->connections, "connection was kept", "connections were kept");
+        text_add(&t, KEPT_COUNT_SOURCE);
     }
     return arena_strdup(a, text_str(&t));
 }

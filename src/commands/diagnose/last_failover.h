@@ -7,6 +7,9 @@
 
 #include "plan/plan_reports.h"
 
+/* Conntrack also lists a connection whose client has disappeared, so clients may count fewer. */
+#define KEPT_COUNT_SOURCE " (by conntrack's count)"
+
 struct failover {
     struct failover_part sum; /* without `by` */
     /* "elm stopped responding: 2 IPs moved in 0.4 s, and 98 connections were kept". NULL if there
