@@ -15,6 +15,8 @@ from lab.netns import until
 from lab.one_peer import annotated
 from test_causes import IPS, VIP, cluster, server  # noqa: F401 - fixtures
 
+COUNTED = " (by conntrack's count)"
+
 
 def now_ms():
     return int(time.time() * 1000)
@@ -36,14 +38,15 @@ def test_the_last_failover_is_one_line_and_no_problem(cluster):
     cluster.report("fir", failovers=[part("fir", at + 60_000, "oak", False, connections=9), part("fir", at - 500, connections=50), of_oak])
     cluster.report("elm", failovers=[part("ash", at - 9000, silent=False, connections=24)])  # ash was cut off
     result = cluster.ask("status")
-    line = "elm stopped responding: 2 IPs moved in 0.4 s, and 98 connections were kept"
+    line = "elm stopped responding: 2 IPs moved in 0.4 s, and 98 connections were kept" + COUNTED
     assert result.status == 0 and f"{time.strftime('%H:%M', time.gmtime(at // 1000))} {line}" in " ".join(result.out.split())
     assert cluster.ask("status", "-o", "json").json["lastFailover"] == {
         "timeMs": at, "node": "elm", "addressesMoved": 2, "silentMs": 380, "connectionsKept": 98, "text": line}
 
 
 @pytest.mark.parametrize(("hours", "counts", "text"), [
-    (23, {"addresses": 1}, "1 IP moved"), (0, {"connections": 1}, "1 connection was kept"), (25, {"addresses": 1}, None),
+    (23, {"addresses": 1}, "1 IP moved"), (0, {"connections": 1}, "1 connection was kept" + COUNTED),
+    (25, {"addresses": 1}, None),
     (0, {"addresses": 900, "partial": True}, "at least 900 IPs moved")])
 def test_a_failover_claims_only_what_is_known(cluster, hours, counts, text):
     cluster.report("oak", failovers=[part("oak", now_ms() - hours * 3600_000, **counts)])
@@ -85,8 +88,9 @@ def test_the_history_adds_up_connections_and_does_not_ask_a_lost_speaker(cluster
                                                    *(change("kept", "fir", at, connectionsKept=3) for at in (90_000, 90_500))])
     result = cluster.ask("status", "history")
     assert [line.split("  ")[3:] for line in result.out.splitlines()] == [
-        ["elm -> oak", "elm is silent; unanswered for 0.4 s; 98 connections were kept"], ["elm", "24 connections were kept"],
-        ["elm", "elm is silent; 6 connections were kept"]]
+        ["elm -> oak", "elm is silent; unanswered for 0.4 s; 98 connections were kept" + COUNTED],
+        ["elm", "24 connections were kept" + COUNTED],
+        ["elm", "elm is silent; 6 connections were kept" + COUNTED]]
     asked = (tmp_path / "asked").read_text()
     assert "speaker-oak" in asked and "speaker-elm" not in asked and "the speaker on elm is not reachable" in result.err
 
