@@ -79,9 +79,16 @@ static int usage(FILE *out)
 
 static int unknown(const char *name)
 {
+    static const char *const of_status[] = {"bgp", "routes", "history", "waiting"};
+    struct nearest part = {.to = name};
+
+    for (size_t i = 0; i < ARRAY_SIZE(of_status); i++)
+        nearest_consider(&part, of_status[i]);
     fprintf(stderr, "steellb: no command '%s'", name);
+    if (part.name != NULL)
+        fprintf(stderr, "; did you mean 'status %s'?", part.name);
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
-        if (*name != '-' && similar_to(commands[i].name, name)) {
+        if (part.name == NULL && *name != '-' && similar_to(commands[i].name, name)) {
             fprintf(stderr, "; did you mean '%s'?", commands[i].name);
             break;
         }

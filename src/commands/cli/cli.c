@@ -93,7 +93,9 @@ static size_t count_stdin(const struct path_list *list)
 static const char *problem_of(const struct cli_options *o, const struct command *c)
 {
     if (c->takes_service && o->service == NULL)
-        return "which Service? Name it before -f, as NAMESPACE/NAME";
+        return o->files.count > 0
+                   ? "which Service? Name it before -f, as in `steellb explain shop/web -f manifests/`"
+                   : "which Service? Give its name or IP, as in `kubectl steellb explain shop/web`";
     if (o->against.count > 0 && o->in_cluster)
         return "--against compares with other files, which -f names, and not with a cluster";
     if (count_stdin(&o->files) + count_stdin(&o->against) > 1)

@@ -23,11 +23,17 @@ static const char explain_help[] =
     "Check whether a Service is announced and responds, and show the cause if it does not.\n"
     "\n"
     "SERVICE is [NAMESPACE/]NAME, svc/NAME, gateway/NAME or an IP. Put it before -f.\n"
+    "An IP may have a port, or be part of a URL.\n"
     "\n" HELP_FILES HELP_CLUSTER HELP_EVALUATION HELP_OUTPUT
     "      --control-socket=PATH Query the speaker on this machine for its BGP routes and probe results.\n"
     "      --history             Also show when and why the IPs moved between nodes.\n"
     "  -v, --verbose             Also show the evidence, and every step.\n"
     "  -h, --help                Show the help.\n"
+    "\n"
+    "Examples:\n"
+    "  kubectl steellb explain shop/web\n"
+    "  kubectl steellb explain 192.0.2.240:443\n"
+    "  steellb explain shop/web -f manifests/\n"
     "\n"
     "Exit status:\n"
     "    0  The Service is announced, and no failure was found.\n"
@@ -36,12 +42,41 @@ static const char explain_help[] =
 
 /* --- finding the Service --- */
 
-/* True for a typing error in either part, and for the same name in another namespace. */
-static bool is_similar(const struct meta *m, const char *namespace, const char *name)
+/* Returns what names the Service in "192.0.2.1:80", "web:80" or "https://[2001:db8::1]/shop". The
+ * port is 0 if there is none. Any other word is returned as it is. */
+static const char *without_port(uint16_t *ret_port, const char *word, struct arena *a)
+{
+    const char *scheme_end = strstr(word, "://"),
+               *start = scheme_end != NULL ? scheme_end + 3 : word;
+    char *host = arena_strndup(a, start, strcspn(start, scheme_end != NULL ? "/?#" : "")), *end;
+    uint64_t port = strstr(word, "https://") == word  ? 443
+                    : strstr(word, "http://") == word ? 80
+                                                      : 0;
+
+    *ret_port = 0;
+    if (ip_parse(&(struct ip){0}, word))
+        return word;
+    host = strchr(host, '@') != NULL ? strrchr(host, '@') + 1 : host;
+    end = host;
+    if (*host == '[' && strchr(host, ']') != NULL) {
+        end = ++host;
+        (void)strsep(&end, "]");
+    }
+    (void)strsep(&end, ":");
+    if (*host == '\0' || (end != NULL && !parse_uint(&port, end, 1, UINT16_MAX)))
+        return word;
+    *ret_port = (uint16_t)port;
+    return host;
+}
+
+/* The same name in another namespace is the likelier intention than a typing error. */
+enum likeness { SAME_NAME, MISTYPED, UNLIKE };
+
+static enum likeness likeness_of(const struct meta *m, const char *namespace, const char *name)
 {
     if (str_eq(m->name, name))
-        return true;
-    return similar_to(m->namespace, namespace) && similar_to(m->name, name);
+        return SAME_NAME;
+    return similar_to(m->namespace, namespace) && similar_to(m->name, name) ? MISTYPED : UNLIKE;
 }
 
 static void unknown_service(const struct input *in, bool is_cluster, const char *namespace,
@@ -52,11 +87,14 @@ static void unknown_service(const struct input *in, bool is_cluster, const char 
 
     fprintf(stderr, "steellb explain: %s no Service %s/%s",
             is_cluster ? "the cluster has" : "the input holds", namespace, name);
-    for (size_t i = 0; i < services.count && found < 5; i++) {
-        const struct meta *m = &services.items[i]->meta;
+    for (enum likeness wanted = SAME_NAME; wanted < UNLIKE; wanted++) {
+        for (size_t i = 0; i < services.count && found < 5; i++) {
+            const struct meta *m = &services.items[i]->meta;
 
-        if (is_similar(m, namespace, name))
-            fprintf(stderr, "%s %s/%s", found++ == 0 ? "; similar:" : ",", m->namespace, m->name);
+            if (likeness_of(m, namespace, name) == wanted)
+                fprintf(stderr, "%s %s/%s", found++ == 0 ? "; similar:" : ",", m->namespace,
+                        m->name);
+        }
     }
     fputs("\n", stderr);
 }
@@ -70,13 +108,24 @@ static const struct object *find_named(const struct plan *plan, const char *name
     return service != NULL || part < 0 ? service : plan->allocations[part].service;
 }
 
-/* Returns the next Service from *at on that has the address, or NULL. */
-static const struct object *next_by_address(const struct plan *plan, struct ip ip, size_t *at)
+/* The port 0 stands for any. */
+static bool has_port(const struct object *o, uint16_t port)
+{
+    for (size_t i = 0; i < o->service.port_count; i++) {
+        if (o->service.ports[i].port == port)
+            return true;
+    }
+    return port == 0;
+}
+
+/* Returns the next Service from *at on that has the address and the port, or NULL. */
+static const struct object *next_by_address(const struct plan *plan, struct ip ip, uint16_t port,
+                                            size_t *at)
 {
     while (*at < plan->count) {
         const struct ipam_service *s = &plan->allocations[(*at)++];
 
-        if (ips_have(s->verdict.addrs, s->verdict.addr_count, ip))
+        if (ips_have(s->verdict.addrs, s->verdict.addr_count, ip) && has_port(s->service, port))
             return (s - s->service->service.part)->service;
     }
     return NULL;
@@ -98,12 +147,23 @@ static void unknown_address(const struct plan *plan, struct ip ip)
     fprintf(stderr, "%s%s\n", kept != NULL ? ", kept for " : "", kept != NULL ? kept : "");
 }
 
+static void unknown_port(const struct object *o, uint16_t port)
+{
+    fprintf(stderr, "steellb explain: %s/%s has no port %u", o->meta.namespace, o->meta.name, port);
+    for (size_t i = 0; i < o->service.port_count; i++)
+        fprintf(stderr, "%s %u/%s", i == 0 ? "; it has" : ",", o->service.ports[i].port,
+                o->service.ports[i].protocol);
+    fputs("\n", stderr);
+}
+
 /* A Service of another class is found by its status. */
-static const struct object *find_by_address(const struct plan *plan, struct ip ip)
+static const struct object *find_by_address(const struct plan *plan, struct ip ip, uint16_t port)
 {
     struct object_list all = store_list(plan->store, OBJ_SERVICE);
-    const struct object *found = next_by_address(plan, ip, &(size_t){0});
+    const struct object *found = next_by_address(plan, ip, port, &(size_t){0});
 
+    if (found == NULL)
+        found = next_by_address(plan, ip, 0, &(size_t){0});
     for (size_t i = 0; found == NULL && i < all.count; i++)
         found = service_status_has(&all.items[i]->service, ip) ? all.items[i] : NULL;
     if (found == NULL)
@@ -132,7 +192,8 @@ static const struct object *find_by_gateway(const struct plan *plan, const char 
 }
 
 /* A namespace that is called "svc" or "gateway" comes before the kind. NULL: stderr says why. */
-static const struct object *find(const struct input *in, const char *context, const char *word)
+static const struct object *find(const struct input *in, const char *context, const char *word,
+                                 uint16_t port)
 {
     const char *own = context != NULL ? context : "default", *slash = strchr(word, '/');
     const char *name = slash != NULL ? slash + 1 : word;
@@ -149,7 +210,7 @@ static const struct object *find(const struct input *in, const char *context, co
         return NULL;
     }
     if (found == NULL && ip_parse(&ip, word))
-        return find_by_address(in->plan, ip);
+        return find_by_address(in->plan, ip, port);
     if (found == NULL && (str_eq(first, "gateway") || str_eq(first, "gtw")))
         return find_by_gateway(in->plan, own, name);
     if (found == NULL && is_kind)
@@ -207,15 +268,15 @@ static void examine(struct plan_steps *ret, const struct question *q, const stru
  * The verdicts of the others go to stderr. */
 static void examine_sharers(struct plan_steps *shown, const struct object **service,
                             const struct question *q, const struct input *in,
-                            const struct cli_options *o)
+                            const struct cli_options *o, uint16_t port)
 {
     const struct object *other;
     size_t at = 0;
     struct ip ip;
 
-    if (!ip_parse(&ip, o->service) || next_by_address(in->plan, ip, &at) != *service)
+    if (!ip_parse(&ip, o->service) || next_by_address(in->plan, ip, port, &at) != *service)
         return;
-    while ((other = next_by_address(in->plan, ip, &at)) != NULL) {
+    while ((other = next_by_address(in->plan, ip, port, &at)) != NULL) {
         CLEANUP(plan_steps_done) struct plan_steps h = {0};
 
         examine(&h, q, in, other, o);
@@ -244,16 +305,21 @@ static const char *service_namespace(const struct question *q, const struct inpu
     return o->namespace;
 }
 
-static int explain_in(const struct question *q, const struct input *in, const struct cli_options *o)
+static int explain_in(const struct question *q, const struct input *in, const struct cli_options *o,
+                      uint16_t port)
 {
-    const struct object *service = find(in, service_namespace(q, in, o), o->service);
+    const struct object *service = find(in, service_namespace(q, in, o), o->service, port);
     CLEANUP(plan_steps_done) struct plan_steps h = {0};
     json_t *history;
 
     if (service == NULL)
         return CLI_UNREADABLE;
+    if (!has_port(service, port)) {
+        unknown_port(service, port);
+        return CLI_UNREADABLE;
+    }
     examine(&h, q, in, service, o);
-    examine_sharers(&h, &service, q, in, o);
+    examine_sharers(&h, &service, q, in, o, port);
     history = o->history ? history_of(in, service, o) : NULL;
     if (o->json)
         explain_print_json(&h, &service->meta, history);
@@ -263,7 +329,7 @@ static int explain_in(const struct question *q, const struct input *in, const st
     return plan_steps_fail(&h) ? CLI_FAULTS : CLI_OK;
 }
 
-static int explain_with(const struct cli_options *o, const json_t *status)
+static int explain_with(const struct cli_options *o, uint16_t port, const json_t *status)
 {
     CLEANUP(err_done) struct err err = {0};
     CLEANUP(question_done) struct question q = {0};
@@ -274,7 +340,7 @@ static int explain_with(const struct cli_options *o, const json_t *status)
         return CLI_UNREADABLE;
     }
     status_take_owners(in->plan, status);
-    return explain_in(&q, in, o);
+    return explain_in(&q, in, o, port);
 }
 
 /* Files do not say which nodes have failed or were elected. The speaker on this machine does. */
@@ -284,6 +350,7 @@ static int explain(const struct cli_options *o)
     CLEANUP(err_done) struct err err = {0};
     struct cli_options known = *o;
     json_t *status;
+    uint16_t port;
     int result;
 
     if (o->files.count == 0 && !o->asks_cluster && explain_find_run(&known, a, &err) < 0) {
@@ -293,10 +360,10 @@ static int explain(const struct cli_options *o)
     status = known.control_socket != NULL && !known.in_cluster
                  ? explain_status(known.control_socket)
                  : NULL;
-    known.plan.diagnosed = o->service;
+    known.plan.diagnosed = known.service = without_port(&port, o->service, a);
     if (status != NULL)
         status_take_input(&known.plan, status, a);
-    result = explain_with(&known, status);
+    result = explain_with(&known, port, status);
     json_decref(status);
     return result;
 }
