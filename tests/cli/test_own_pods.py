@@ -75,6 +75,13 @@ def test_a_speaker_that_is_only_starting_is_no_problem(cluster, age_s, more, pro
     assert status.status == bool(problem) and (problem or f"note: the speaker is still starting on {cluster.third}") in status.out
 
 
+@pytest.mark.parametrize(("age_s", "code", "words"), [(8, 0, "is still starting"), (40, 1, "readiness probe")])
+def test_a_controller_that_is_only_starting_is_no_problem(cluster, age_s, code, words):
+    cluster.api.put("pods", young(pod("controller", "elm", labels=CONTROLLER), age_s))
+    status = cluster.ask("status")
+    assert status.status == code and words in status.out
+
+
 def test_a_speaker_whose_host_port_is_taken(cluster):
     made = pod("speaker-oak", "")
     terms = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["oak"]}]}]

@@ -58,6 +58,8 @@ static struct overview_line controller_line(const struct plan *p, struct arena *
 
     if (!p->is_listed[OBJ_POD])
         return (struct overview_line){"controller", "not known: Pods cannot be read", NULL};
+    if (none != NULL && own_pods_is_starting(p, "controller", NULL, a))
+        return (struct overview_line){"controller", "is still starting", NULL};
     if (none != NULL)
         return (struct overview_line){"controller", none->text, none};
     return (struct overview_line){"controller",
