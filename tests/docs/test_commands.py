@@ -31,6 +31,7 @@ PLACES = {
         "The kubectl plugin": "bare desk",
         "Metrics": "bare desk",
         "Uninstall": "bare desk",
+        "What stays behind": ELSEWHERE,  # test_uninstall.py
     },
     # tests/release runs these.
     "docs/internals/release.md": dict.fromkeys(
@@ -64,23 +65,19 @@ PLACES = {
         **dict.fromkeys(("Install", "The Pods", "Create a Service", "Move the address"), "installed desk"),
         "Connect": "installed client",
     },
-    "docs/services.md": dict.fromkeys(
-        ("Request an address or a pool", "Share an address", "Pools for namespaces and labels", "Dual stack",
-         "Load balancer class"), "alone oak"),
+    "docs/services.md": {"Request an address or a pool": "alone oak"},
     "docs/networks.md": {"strictARP for IPVS mode": "bare desk"},
     "docs/dmz.md": {"A pool on a second link": ELSEWHERE},  # test_second_link.py
     "docs/node-ips.md": {"Migrate from ServiceLB": ELSEWHERE},  # tests/cluster/test_node_ips.py
     "docs/layer2.md": {
-        "Choose pools, nodes and interfaces": "alone oak",
         **dict.fromkeys(("Address conflicts", "Keep an address on its node", "Several addresses for one Service"), "installed desk"),
     },
     "docs/bgp.md": {
         "The nodes": "installed desk",
         "Check sessions and routes": "installed desk",
         "On the router": "installed router",
-        "Drain a node": "installed desk",
     },
-    "docs/bgp-recipes.md": dict.fromkeys(("Passwords", "Communities", "VRFs", "Peers per rack"), OFFLINE),
+    "docs/bgp-recipes.md": dict.fromkeys(("Passwords", "Communities"), OFFLINE),
     "docs/readiness.md": {"Check a Service": OFFLINE},
     "docs/without-a-cluster.md": {
         **dict.fromkeys(("The manifest directory", "One node", "Where the traffic goes", "Pin the assigned IPs", "Several nodes"),
@@ -94,7 +91,7 @@ PLACES = {
         "With k3s": "servers cp2",
         **dict.fromkeys(("With RKE2", "With Talos", "Without a Pod"), "servers cp3"),
     },
-    "docs/control-plane-from.md": dict.fromkeys(("From kube-vip or keepalived", "keepalived on hosts of its own"), "servers cp1"),
+    "docs/control-plane-from.md": dict.fromkeys(("From kube-vip or keepalived", "keepalived on dedicated hosts"), "servers cp1"),
     "docs/manifests-in-git.md": {"Manifests in Git": "alone oak"},
     "docs/troubleshooting.md": {
         **dict.fromkeys(("Troubleshooting", "A Service has no address", "A Service has an address that no node announces",
@@ -112,7 +109,6 @@ VARIES = re.compile(r"\b(\d+(\.\d+)? ?(ms|msec|usec|s|m|h|d))+\b|\b[0-9a-f]{2}(:
                     r"(?<=metallb-speaker-)\w+|(?<=metallb-controller-)[\w-]+|\b198\.19\.\d+\.\d+|(?<=:)3\d{4}(?=/TCP)|"
                     r"\b\d+ (?=readings|gratuitous|requests|answers|received)")  # a router sends back other nodes' best routes
 
-
 @pytest.fixture(scope="session")
 def world():
     """world("alone"): each is made once, when it is first asked for."""
@@ -124,14 +120,12 @@ def world():
             return made[name]
         yield get
 
-
 def as_shown(lines, printed):
     """`...` matches any lines; times, counts, column widths, and names, addresses and ports that are chosen at random are ignored."""
     def masked(text):
         return re.sub(r"(?<=\S) +", " ", VARIES.sub("#", text.rstrip()))
     wanted = "".join(r"(?:.*\n)*" if line == "..." else re.escape(masked(line)) + r"\n" for line in lines)
     return re.fullmatch(wanted, "".join(masked(line) + "\n" for line in printed.splitlines()))
-
 
 def check(block, world, machine, command, shown):
     """If `shown` is None, the command must succeed and its output is ignored."""
@@ -144,13 +138,11 @@ def check(block, world, machine, command, shown):
             pytest.fail(f"{block.place}: {command}\nexit status {status}\n{printed}", pytrace=False)
         time.sleep(0.2)
 
-
 def files_of(page, section):
     """The files that the page shows up to the end of the section. A later section may redefine a file."""
     found = blocks(page)
     until = max(i for i, b in enumerate(found) if b.section == section)
     return [b.file() for b in found[:until + 1] if b.file()]
-
 
 @pytest.mark.parametrize("page", [p for p in PAGES if any(b.commands() for b in blocks(p))], ids=lambda page: page.name)
 def test_page(page, world):
@@ -172,10 +164,9 @@ def test_page(page, world):
             else:
                 check(block, world(where), machine, command, shown)
 
-
 RESULTS = (ROOT / "docs" / "measurements.md").read_text() + (ROOT / "bench" / "README.md").read_text().split("\n## Further results\n")[1]
+RESULTS += (ROOT / "bench" / "results.md").read_text().split("\n## Single components\n")[1]
 MEASURES = sorted(set(re.findall(r"`(bench/\S+\.py[^`]*)`", RESULTS)))
-
 
 @pytest.mark.parametrize("command", MEASURES)
 def test_measures_take_their_options(command):
