@@ -15,6 +15,7 @@ import tarfile
 import tempfile
 
 import commands
+from registry import CHART as CHART_REPOSITORY
 from source import ROOT, Cannot
 
 CHART = ROOT / "deploy" / "chart" / "steellb"
@@ -51,10 +52,41 @@ def notices() -> dict[str, bytes]:
     return {name: (ROOT / name).read_bytes() for name in ("LICENSE", "NOTICE")}
 
 
+def source_file(version: str, path: str, view: str = "blob") -> str:
+    """The URL of a file in the repository at SOURCE_URL, in GitHub's layout."""
+    revision = commands.output(ROOT / "tools" / "version", "--commit").removesuffix("-dirty") if "-" in version else "v" + version
+    return "/".join([os.environ["SOURCE_URL"].rstrip("/"), view, revision, path])
+
+
+def chart_links(version: str) -> str:
+    """The end of Chart.yaml. Artifact Hub expects each annotation as a string that contains YAML."""
+    if not (home := os.environ.get("SOURCE_URL", "").rstrip("/")):
+        return ""
+    annotations = {"links": [{"name": "Documentation", "url": source_file(version, "README.md")},
+                             {"name": "support", "url": home + "/issues"}],
+                   "screenshots": [{"title": "The web UI", "url": source_file(version, "docs/pictures/overview.png", "raw")}]}
+    lines = ["  artifacthub.io/%s: %s\n" % (name, json.dumps(json.dumps(value))) for name, value in annotations.items()]
+    return "".join(lines) + "home: %s\nsources: %s\n" % (json.dumps(home), json.dumps([home]))
+
+
+def chart_readme(text: str, repository: str, version: str) -> str:
+    """Fills in the command that installs this very chart. Relative links would not work on Artifact Hub or in the release notes."""
+    def link(match: re.Match[str]) -> str:
+        return "[%s](%s)" % (match[1], source_file(version, match[2])) if os.environ.get("SOURCE_URL") else "%s (`%s`)" % match.groups()
+
+    registry = repository.rpartition("/")[0]
+    address = "oci://%s/%s --version %s" % (registry, CHART_REPOSITORY, version) if registry else "./steellb-%s.tgz" % version
+    text = re.sub(r"<!--.*-->\n", "", text).replace(" CHART ", " %s " % address)
+    return re.sub(r"\[([^]]+)\]\(\.\./\.\./\.\./([^)]+)\)", link, text)
+
+
 def chart(folder: pathlib.Path, repository: str, version: str, tag: str = "", source: pathlib.Path = CHART) -> pathlib.Path:
     """The chart, with `repository` and `tag` (or the version) as its default image. `helm package` would write the present time into it."""
     files = {str(file.relative_to(source)): file.read_bytes() for file in source.rglob("*") if file.is_file() and file.name[0] != "."}
     files["Chart.yaml"] = re.sub(rb"(?m)^(version|appVersion): .*", rb"\1: " + version.encode(), files["Chart.yaml"])
+    if "README.md" in files:  # the upgrade tests also package older charts, which have neither a README nor annotations
+        files["README.md"] = chart_readme(files["README.md"].decode(), repository, version).encode()
+        files["Chart.yaml"] += chart_links(version).encode()
     for name in ("values.yaml", "files/values.yaml"):
         text = files[name].decode().replace('steellb\n  tag: ""\n', "steellb\n  tag: %s\n" % json.dumps(tag or version))
         files[name] = text.replace("\n  repository: steellb\n", "\n  repository: %s\n" % json.dumps(repository)).encode()

@@ -13,7 +13,7 @@ from lab.pages import LANGUAGES, PAGES, ROOT, anchors, blocks, links, without_bl
 pytestmark = pytest.mark.ci
 
 READ = [*PAGES, *(ROOT / name for name in ("CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "deploy/README.md", "hooks/README.md")),
-        *sorted((ROOT / "bench").glob("*.md"))]
+        ROOT / "deploy/chart/steellb/README.md", *sorted((ROOT / "bench").glob("*.md"))]
 # These only point to a page's new place, because released files name the old one.
 MOVED = {ROOT / "docs" / name for name in ("dependencies.md", "protocol.md", "release.md")}
 CURRENT = set(PAGES[1:]) - MOVED
