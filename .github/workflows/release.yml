@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# A pushed tag is tested, on Linux and then on Macs, and only then published. Started by hand, the workflow publishes nothing.
+# A pushed tag is tested, on Linux and on a Mac, and only then published. Started by hand, the workflow publishes nothing.
+# No check waits for another one to pass, so that one run shows all failures. Only the Mac needs the files of the job `build`.
 # This workflow is checked by actionlint (tools/check-workflows). It has not run on GitHub.
 name: release
 
@@ -52,7 +53,7 @@ jobs:
           retention-days: 7
 
   mac:
-    needs: [test, build]
+    needs: build
     runs-on: macos-latest
     timeout-minutes: 30
     steps:
@@ -64,6 +65,7 @@ jobs:
       - run: make test-command STEELLB=build/release/steellb-darwin-arm64
       # GitHub is retiring its Intel Macs, and Apple is retiring Rosetta. Neither must block a release.
       - name: Test the Intel binary under Rosetta
+        if: ${{ !cancelled() }}
         run: |
           arch -x86_64 /usr/bin/true || sudo softwareupdate --install-rosetta --agree-to-license || true
           if arch -x86_64 /usr/bin/true; then
@@ -80,29 +82,57 @@ jobs:
       - *checkout
       - run: docker build -t steellb . && docker run --rm steellb version
       - run: make cli CONTAINER_TOOL=docker && build/cli/steellb version
+        if: ${{ !cancelled() }}
 
-  # A release is reproducible, so this job makes the files that were tested once more.
-  push:
-    needs: mac
-    if: github.event_name == 'push'
+  # Tries the key and the permissions of the job `push`. It opens an upload to the registry, and cancels it.
+  access:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 30
     container: debian:12
-    permissions:
+    permissions: &push-permissions
       contents: read
       packages: write # the image and the chart
       id-token: write # cosign signs as this workflow, unless the secret COSIGN_KEY is set
     steps:
       - *install
       - *checkout
-      - run: >-
-          make release REGISTRY="ghcr.io/$GITHUB_REPOSITORY_OWNER"
-          DOWNLOADS="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
-        env:
+      - run: tools/deps build image install
+      - run: tools/release --check --registry="ghcr.io/$GITHUB_REPOSITORY_OWNER"
+        env: &push-secrets
           REGISTRY_USER: ${{ github.actor }}
           REGISTRY_PASSWORD: ${{ github.token }}
           COSIGN_KEY: ${{ secrets.COSIGN_KEY }}
           COSIGN_PASSWORD: ${{ secrets.COSIGN_PASSWORD }}
+
+  manual:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - *checkout
+      - run: sudo apt-get update && sudo apt-get install -y mandoc
+      - run: tools/site
+      - uses: actions/upload-artifact@v7
+        with:
+          name: manual
+          path: build/site
+          if-no-files-found: error
+          retention-days: 30
+
+  # A release is reproducible, so this job makes the files that were tested once more.
+  push:
+    needs: [test, mac, access, manual]
+    if: github.event_name == 'push'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container: debian:12
+    permissions: *push-permissions
+    steps:
+      - *install
+      - *checkout
+      - run: >-
+          make release REGISTRY="ghcr.io/$GITHUB_REPOSITORY_OWNER"
+          DOWNLOADS="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
+        env: *push-secrets
       - uses: actions/upload-artifact@v7
         with:
           name: release
@@ -141,15 +171,15 @@ jobs:
       name: github-pages
       url: ${{ steps.deploy.outputs.page_url }}
     steps:
-      - *checkout
       - uses: actions/download-artifact@v8
         with:
           name: release
           path: build/release
-      - run: |
-          sudo apt-get update && sudo apt-get install -y mandoc
-          tar -xzf build/release/steellb-page.tar.gz -C build
-          tools/site build/steellb-page/docs
+      - run: tar -xzf build/release/steellb-page.tar.gz -C build
+      - uses: actions/download-artifact@v8
+        with:
+          name: manual
+          path: build/steellb-page/docs
       - uses: actions/upload-pages-artifact@v5
         with:
           path: build/steellb-page

@@ -35,7 +35,7 @@ PLACES = {
     },
     # tests/release runs these.
     "docs/internals/release.md": dict.fromkeys(
-        ("Releases", "WebAssembly", "Building in a container", "The static web UI", "Signatures"), ELSEWHERE),
+        ("Build a release yourself", "WebAssembly", "Building in a container", "The static web UI", "Signatures"), ELSEWHERE),
     "docs/upgrade.md": {
         # tests/release/test_nodes.py
         **dict.fromkeys(("From which release", "With the chart", "Roll back the chart", "With the single manifest"), ELSEWHERE),
