@@ -13,6 +13,7 @@ import urllib.parse
 
 import pytest
 
+import bundles
 from lab.certificates import Authority, openssl
 from lab.programs import ROOT
 from lab.registry import Registry, free_port
@@ -166,6 +167,10 @@ def test_tokens(tree, tmp_path):
         refused(tree, registry, "a push to " + registry.host + "/b/charts/steellb", REGISTRY=registry.host + "/b", **login)
 
 
+def test_wrong_login_and_wrong_key_are_reported_together(tree, with_password):
+    refused(tree, with_password, "HTTP 401", "the key absent.key cannot be opened", COSIGN_KEY="absent.key")
+
+
 def test_publish_needs_the_tag_and_its_files(tree):
     git(tree, "commit", "--allow-empty", "-m", "next")
     assert "is no release" in make(tree, "publish").stdout
@@ -180,9 +185,12 @@ def test_publish_hands_all_files_to_gh(tree, tmp_path):
     (tmp_path / "gh").write_text('#!/bin/sh\necho "$@"\n')
     (tmp_path / "gh").chmod(0o755)
     chart = f"steellb-{number}.tgz"
-    run(tree, "sh", "-ec", f"mkdir -p build/release/krew; cd build/release; touch {chart} krew/steellb.yaml; sha256sum {chart} >SHA256SUMS")
+    (tree / "build" / "release" / "krew").mkdir(parents=True)
+    bundles.chart(tree / "build" / "release", "registry.example/team/steellb", number)
+    run(tree, "sh", "-ec", f"cd build/release; touch krew/steellb.yaml; sha256sum {chart} >SHA256SUMS")
     told = make(tree, "publish", PATH=f"{tmp_path}:{os.environ['PATH']}").stdout
     assert told.startswith(f"release create v{number} --verify-tag ")
+    assert f"\nhelm install metallb oci://registry.example/team/charts/steellb --version {number} " in told
     assert set(told.split()[-3:]) == {"build/release/SHA256SUMS", "build/release/" + chart, "build/steellb-krew.yaml"}
     (tree / "build" / "release" / chart).write_text("changed")
     assert "build/release was changed" in make(tree, "publish", PATH=f"{tmp_path}:{os.environ['PATH']}").stdout
