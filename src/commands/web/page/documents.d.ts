@@ -262,6 +262,7 @@ export interface Diff {
     fields: { field: string; from: string | null; to: string | null }[];
   }[];
   addresses: { namespace: string; name: string; from: string[]; to: string[] }[];
+  lostGateways?: { namespace: string; name: string; address: string; gateway: string }[];
   owners: { namespace: string; name: string; address: string; from: string | null; to: string | null }[];
   routes: { change: "added" | "removed" | "changed"; node: string; peer: string; prefix: string }[];
 }

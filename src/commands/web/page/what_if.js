@@ -15,7 +15,7 @@ const STATUSES = /** @type {const} */ ([
   ["good", "No IP in use is affected."],
   ["bad", "The configuration would have errors."],
   ["bad", "The manifests cannot be read."],
-  ["warn", "An IP would move or be lost."],
+  ["warn", "An IP would move, be lost or lose its gateway."],
   ["unsure", "Part of the change was not evaluated."],
 ]);
 const UNSURE = /** @type {const} */ (["unsure", "No disruption was found, but the data is stale or incomplete."]);
@@ -75,6 +75,7 @@ function details({ findings, diff, unannounced, output }, files) {
     h("ul", null, shown.map((finding) => findingItem(finding, files))), more,
     changes("IPs", ["Service", "Before", "After"], diff?.addresses, (c) => [service(c), code(c.from.join(", ")), code(c.to.join(", "))]),
     changes("No longer announced", ["Service", "IP"], unannounced, (c) => [service(c), code(c.address)]),
+    changes("Lost gateways", ["Service", "IP", "Gateway"], diff?.lostGateways, (c) => [service(c), code(c.address), code(c.gateway)]),
     changes("Announcing nodes", ["Service", "IP", "Before", "After"], diff?.owners,
       (c) => [service(c), code(c.address), c.from ?? "none", c.to ?? "none"]),
     changes("Routes", ["Prefix", "Change", "Node", "Peer"], diff?.routes, (c) => [code(c.prefix), c.change, c.node, c.peer]),
