@@ -13,7 +13,7 @@ import pytest
 from lab.bgp import bgp_peer
 from lab.netns import until
 from lab.one_peer import annotated
-from test_causes import IPS, VIP, cluster, server  # noqa: F401 - fixtures
+from test_causes import IPS, NAMESPACE, VIP, cluster, server  # noqa: F401 - fixtures
 
 COUNTED = " (by conntrack's count)"
 
@@ -124,3 +124,36 @@ def test_only_a_slow_failure_timeout_is_printed(cluster):
     assert parts(cluster)["fast detection"] == "in effect"
     forward(cluster, slowTimeoutMs=3000)
     assert parts(cluster)["fast detection"] == "in effect, with a failure timeout of 3 s"
+
+
+@pytest.mark.parametrize(("spec", "unready_s", "hold_s"), [
+    ({}, None, 90), ({}, 10, 90), ({"holdTime": "10m"}, 300, 600), ({}, 300, None), ({"bfdProfile": "fast"}, None, None),
+    ({"nodeSelectors": [{"matchLabels": {"rack": "a"}}]}, None, None)])
+def test_a_router_uses_a_dead_node_until_the_hold_time_ends(cluster, spec, unready_s, hold_s):
+    def put(resource, kind, name, **more):
+        cluster.api.put(resource, {"apiVersion": "metallb.io/v1beta1", "kind": kind, "metadata": {"name": name, "namespace": NAMESPACE},
+                                   "spec": {}, **more})
+    cluster.api.objects = {key: made for key, made in cluster.api.objects.items() if "l2" not in key[0]}
+    put("bgpadvertisements", "BGPAdvertisement", "all")
+    put("bfdprofiles", "BFDProfile", "fast")
+    cluster.api.put("bgppeers", bgp_peer("tor", "192.0.2.254", **spec))
+    cluster.service(nodes=("elm", "oak"))
+    for name in "elm", "oak":
+        cluster.api.put("nodes", {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": {"rack": "a"}}})
+        put("servicebgpstatuses", "ServiceBGPStatus", name,
+            status={"node": name, "serviceName": "web", "serviceNamespace": "default", "peers": ["tor"]})
+        cluster.report(name, "degraded", misses=["fir"], finding={
+            "tried": 9, "passed": 6, "problem": ["lost-at-router", "the nodes", "192.0.2.254", VIP, "the BGP import policy, "]})
+    if unready_s:
+        cluster.silence("fir")
+        made = cluster.api.objects["pods", NAMESPACE, "speaker-fir"]
+        made["status"]["conditions"][0]["lastTransitionTime"] = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - unready_s))
+        cluster.api.put("pods", made)
+    verdict = cluster.expect("degraded")
+    assert ("import policy" in verdict) == (hold_s is None)
+    for said in verdict, cluster.ask("status").out:
+        assert ("hold time" in said) == (hold_s is not None)
+        assert hold_s is None or all(words in said for words in ("fir has stopped responding", f"hold time of up to {hold_s} s", "BFD"))
+    for name in "elm", "oak":  # the router's neighbor entry has expired
+        cluster.report(name, "rejected", misses=["fir"], finding={"problem": ["port-rejected", VIP, "80"]})
+    assert ("hold time" in cluster.expect("broken")) == (hold_s is not None)

@@ -129,3 +129,19 @@ def test_bgp_peers_counts_sessions_without_routes(cluster):
     cluster.api.put("bgppeers", bgp_peer("tor", "192.0.2.254"))
     cluster.report("oak", sessionsDown=[{"peer": "tor", "why": "refused"}])
     assert [line.split()[-2:] for line in cluster.ask("status").out.splitlines()[1:4]] == [["1", "0"], ["1", "0"], ["0", "0"]]
+
+
+def test_the_controller_on_a_node_whose_kubelet_has_stopped(cluster):
+    cluster.api.put("pods", {**pod("controller", "elm", labels=CONTROLLER), "status": ready("False")})
+    cluster.silence("elm")
+    said = cluster.ask("status").out
+    assert "its node elm is running, but its kubelet has stopped or cannot reach the API server" in said and "is down" not in said
+
+
+def test_nothing_is_installed(cluster):
+    cluster.api.objects = {key: made for key, made in cluster.api.objects.items() if key[1] != NAMESPACE}
+    cluster.expect("broken", f"SteelLB is not installed in namespace {NAMESPACE}")
+    status = cluster.ask("status", "-o", "json")
+    assert status.status == 1 and len(status.json["causes"]) == 1
+    reject(cluster, 60)
+    assert "not installed" not in problems(cluster) and "PodSecurity" in problems(cluster)

@@ -188,7 +188,29 @@ static const char *refusal_remedy(const struct plan *p, struct arena *a)
                         p->namespace);
 }
 
-/* The node of a controller Pod, if it is down; else NULL. */
+const struct problem *own_pods_not_installed(const struct plan *p, struct arena *a)
+{
+    static const enum object_kind signs[] = {OBJ_IP_ADDRESS_POOL, OBJ_CONFIGURATION_STATE};
+    const struct object_list pods = store_list(p->store, OBJ_POD);
+
+    for (size_t i = 0; i < ARRAY_SIZE(signs); i++) {
+        if (p->is_refused[signs[i]] || store_list(p->store, signs[i]).count > 0)
+            return NULL;
+    }
+    for (size_t i = 0; i < pods.count; i++) {
+        if (is_ours(p, pods.items[i], "speaker") || is_ours(p, pods.items[i], "controller"))
+            return NULL;
+    }
+    if (!p->is_listed[OBJ_POD] || refusal_of(p, "speaker", a) != NULL ||
+        refusal_of(p, "controller", a) != NULL)
+        return NULL;
+    if (!p->is_listed[OBJ_IP_ADDRESS_POOL]) /* the CRD is missing */
+        return PROBLEM(a, NOT_INSTALLED, "this cluster", "cluster with --context");
+    return PROBLEM(a, NOT_INSTALLED, arena_printf(a, "namespace %s", p->namespace),
+                   "namespace with --metallb-namespace");
+}
+
+/* The node of a controller Pod, if its kubelet does not report; else NULL. */
 static const char *dead_controller_node(const struct plan *p)
 {
     const struct object_list pods = store_list(p->store, OBJ_POD);
@@ -204,8 +226,20 @@ static const char *dead_controller_node(const struct plan *p)
 
 const struct problem *own_pods_no_controller(const struct plan *p, struct arena *a)
 {
+    const struct problem *absent = own_pods_not_installed(p, a);
     const char *node = dead_controller_node(p), *reason, *look;
 
+    if (absent != NULL)
+        return absent;
+    if (node != NULL &&
+        node_reports_trouble(&p->reports, node, a)->code == PROBLEM_NODE_WITHOUT_API)
+        return PROBLEM(
+            a, NO_CONTROLLER, p->namespace,
+            arena_printf(
+                a,
+                ": its node %s is running, but its kubelet has stopped or cannot reach the API server",
+                node),
+            "run `journalctl -u kubelet` on that node, or delete the controller's Pod so that it starts on another node");
     if (node != NULL)
         return PROBLEM(
             a, NO_CONTROLLER, p->namespace,

@@ -9,6 +9,8 @@
 /* Whether those lists are worth reading. */
 bool own_pods_need_details(const struct plan *p);
 
+/* NULL if the cluster has any sign of an installation, or may hide one from this account. */
+const struct problem *own_pods_not_installed(const struct plan *p, struct arena *a);
 const struct problem *own_pods_no_controller(const struct plan *p, struct arena *a);
 const struct problem *own_pods_no_speakers(const struct plan *p, struct arena *a);
 

@@ -503,6 +503,8 @@ static const struct problem *root_of(const struct cluster_status *s, const struc
                    ? h->problem
                    : NULL;
     }
+    if (h->problem->code == PROBLEM_STALE_ROUTE)
+        return h->problem;
     if (h->cause == CAUSE_GOSSIP)
         return problem_of(s, "gossip");
     if (e->defect != NULL || e->partial_defect != NULL || e->failing != NULL ||
@@ -685,6 +687,11 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
     for (size_t i = 0; i < s->overview.count; i++) {
         if (s->overview.lines[i].problem != NULL)
             problem_add(s, s->overview.lines[i].problem);
+    }
+    if (own_pods_not_installed(p, s->arena) != NULL) { /* everything else follows from that */
+        if (verdicts == WITH_VERDICTS)
+            check_services(s, p, NULL);
+        return;
     }
     if (p->is_listed[OBJ_POD])
         check_speakers(s, p);

@@ -1,14 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "diagnose/plan_now.h"
 
+#include "base/mono.h"
 #include "diagnose/own_pods.h"
 #include "diagnose/plan_overview.h"
 #include "diagnose/plan_peers.h"
+#include "diagnose/stale_routes.h"
 #include "diagnose/survival.h"
 #include "diagnose/workloads.h"
 #include "model/service_parts.h"
 #include "model/status_writer.h"
 #include "plan/plan_reports.h"
+
+#include <time.h>
 
 /* The nodes that should announce by one protocol, and those that report to do so; sorted. */
 struct comparison {
@@ -398,6 +402,14 @@ static void note_nodes(struct plan_steps *h, const struct plan *p, const struct 
     plan_suspect(h, (struct suspect){.problem = outdated, .when = IF_PORT_FAILS});
 }
 
+static void suspect_stale_routes(struct plan_steps *h, const struct view *v)
+{
+    const struct problem *stale = stale_routes_problem(v, time(NULL) * NS_PER_SEC, h->arena);
+
+    if (stale != NULL)
+        plan_suspect(h, (struct suspect){.problem = stale, .when = IF_PORT_FAILS});
+}
+
 /* The controller has not yet assigned the planned address. */
 static void explain_unassigned(struct plan_steps *h, const struct plan *p)
 {
@@ -455,8 +467,12 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
     size_t first = (size_t)h->service - v->service->service.part;
     struct string_list owners;
     struct comparison l2, bgp;
-    const struct problem *split;
+    const struct problem *split, *absent = own_pods_not_installed(p, h->arena);
 
+    if (absent != NULL) {
+        h->evidence.obstacle = plan_step_problem(h, "now", MARK_BROKEN, absent);
+        return;
+    }
     if (p->is_listed[OBJ_SERVICE] && v->service->service.ingress_count == 0) {
         if (v->verdict->addr_count > 0 && !explain_rival(h, v))
             explain_unassigned(h, p);
@@ -483,6 +499,7 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
         h->evidence.split = split;
     note_nodes(h, p, &l2);
     note_nodes(h, p, &bgp);
+    suspect_stale_routes(h, v);
     explain_sessions(h, v);
     explain_families(h, v);
     plan_steps_conclude(h);

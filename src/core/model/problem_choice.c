@@ -13,6 +13,7 @@ enum {
     POD_NETWORK = 1 << 7,
     POD_PORT = 1 << 8,
     SESSION = 1 << 9,
+    NEXT_HOP = 1 << 10, /* the router cannot resolve it, and replies with an ICMP error */
 
     IN_NODE = NODE | FIREWALL | PROXY | POLICY | POD_NETWORK,
     AFTER_LINK = IN_NODE | POD_PORT,
@@ -28,7 +29,7 @@ static const struct {
     [PROBLEM_PORT_SILENT] = {.open = AFTER_LINK},
     [PROBLEM_PORT_SILENT_ROUTED] = {.open = ROUTER | AFTER_LINK},
     [PROBLEM_PORT_REFUSES] = {.open = AFTER_LINK},
-    [PROBLEM_PORT_REJECTED] = {.open = AFTER_LINK},
+    [PROBLEM_PORT_REJECTED] = {.open = NEXT_HOP | AFTER_LINK},
     [PROBLEM_ONLY_ICMP] = {.open = ROUTER | AFTER_LINK},
     [PROBLEM_EARLIER_REPORT] = {.open = ROUTER | LINK | AFTER_LINK},
     [PROBLEM_ROUTER_WITHOUT_ROUTE] = {.blames = ROUTER},
@@ -63,6 +64,7 @@ static const struct {
 
     /* What the objects suggest. */
     [PROBLEM_OTHER_INTERFACE] = {.blames = LINK},
+    [PROBLEM_STALE_ROUTE] = {.blames = ROUTER | NEXT_HOP},
     [PROBLEM_NODE_DOWN] = {.blames = NODE},
     [PROBLEM_NODE_LOST] = {.blames = NODE},
     [PROBLEM_NODE_WITHOUT_API] = {.blames = NODE},
