@@ -121,6 +121,8 @@ def test_the_controller(cluster):
     cluster.api.put("pods", crashing(pod("controller", "elm", labels=CONTROLLER), LOG))
     assert "gets an address: its Pod exits with an error (cannot serve the metrics" in problems(cluster)
     cluster.silence("elm")
+    for name in "oak", "fir":
+        cluster.report(name, misses=["elm"])
     first = problems(cluster).splitlines()[0]
     assert "its node elm is down or disconnected. Existing IPs keep working" in first and "log" not in first
 

@@ -540,8 +540,8 @@ def test_without_metallb(running):
     """A cluster in which nothing is installed."""
     with ControlPlane(net=running.net, ns="plane", address=PLANE) as bare:
         answer = running.ask("status", config=bare.kubeconfig("admin"))
-        assert answer.status == 1 and "the custom resources of MetalLB are not installed" in answer.out, answer
-        assert "No node has a speaker Pod" in answer.out
+        assert answer.status == 1 and "SteelLB is not installed in this cluster" in answer.out, answer
+        assert len(json.loads(running.ask("status", "-o", "json", config=bare.kubeconfig("admin")).out)["problems"]) == 1
         planned = running.ask("plan", "-f", running.write(POOL, l2_advertisement()), config=bare.kubeconfig("admin"))
         assert planned.status == 0, planned
 
