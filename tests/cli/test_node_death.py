@@ -11,6 +11,7 @@ import urllib.request
 import pytest
 
 from lab.bgp import bgp_peer
+from lab.folder import node
 from lab.netns import until
 from lab.one_peer import annotated
 from test_causes import IPS, NAMESPACE, VIP, cluster, server  # noqa: F401 - fixtures
@@ -95,9 +96,10 @@ def test_the_history_adds_up_connections_and_does_not_ask_a_lost_speaker(cluster
     assert "speaker-oak" in asked and "speaker-elm" not in asked and "the speaker on elm is not reachable" in result.err
 
 
-def forward(cluster, **of_oak):
+def forward(cluster, dead=(), **of_oak):
     for name in IPS:
         cluster.report(name, annotations={"steellb.io/interfaces": f"speaker-{name}\neth0 192.0.2.0/24\n! connection-forwarding"},
+                       misses=() if name in dead else dead,
                        **{"forwarding": "", "fastDetection": "", "protection": "", **(of_oak if name == "oak" else {})})
 
 
@@ -117,6 +119,37 @@ def test_survival_needs_forwarding_and_includes_return_paths(cluster):
     forward(cluster)
     cluster.api.put("bgppeers", annotated(bgp_peer("tor", "192.0.2.254"), **{"return": "same-way"}))
     assert parts(cluster)["if a node dies"].endswith("would survive, except those to that node's Pods")
+
+
+def test_the_pods_that_a_pool_cannot_protect_are_named(cluster):
+    def explained():
+        return " ".join(cluster.ask("explain", "web", "-v").out.split())
+    forward(cluster, unprotected=["dmz: fir", "dmz: fir"])
+    assert parts(cluster)["if a node dies"].endswith("except those to that node's Pods and those through pool dmz to Pods on fir")
+    assert "pool dmz" not in explained()
+    forward(cluster, unprotected=["dmz: fir", "home: elm, fir"])
+    assert "Pods and those through pool home to Pods on elm, fir" in explained()
+    forward(cluster, unprotected=["", *(f"rack{i}: fir" for i in range(9))])
+    assert parts(cluster)["if a node dies"].endswith("rack2 to Pods on fir and others")
+    forward(cluster, forwarding="no address", unprotected=["dmz: "])
+    assert parts(cluster)["if a node dies"].endswith("forwarding is not active; those through pool dmz would not survive")
+
+
+def test_a_node_without_a_speaker_is_named(cluster):
+    forward(cluster)
+    cluster.api.put("nodes", node("ash"))
+    assert parts(cluster)["if a node dies"].endswith("except those to that node's Pods and those to Pods on ash")
+
+
+def test_kube_router_is_not_called_kube_proxy(cluster):
+    forward(cluster, ipvs=True, forwarding="IPVS is not supported (found the interface kube-dummy-if)")
+    assert parts(cluster)["if a node dies"].endswith("on oak, kube-router is the Service proxy")
+
+
+def test_the_last_report_of_a_dead_node_is_no_reason(cluster):
+    forward(cluster, dead=["oak"], forwarding="STALE", fastDetection="STALE")
+    found = parts(cluster)
+    assert (found["connection forwarding"], found["fast detection"]) == ("active", "in effect")
 
 
 def test_only_a_slow_failure_timeout_is_printed(cluster):

@@ -59,7 +59,7 @@ static void check_member(const struct membership_peer *m, void *arg)
         member_capabilities(&membership_interfaces(r->options.membership, m->node)->report);
 
     if (m->alive && (has & CAPABILITY(FEATURE_FORWARDING)) == 0 &&
-        r->options.is_rival(r->options.arg, m->node))
+        r->options.is_rival(r->options.arg, m->node, NULL))
         r->lacks_rival = true;
 }
 

@@ -340,7 +340,8 @@ static void explain_forwarding(struct plan_steps *h, const struct view *v, struc
     for (size_t i = 0; i < nodes.count; i++) {
         const struct speaker_report *r = node_reports_of(&v->plan->reports, nodes.items[i]);
 
-        if (r == NULL || r->forwarding_obstacle == NULL)
+        if (r == NULL || r->forwarding_obstacle == NULL ||
+            node_reports_is_lost(&v->plan->reports, nodes.items[i]))
             continue;
         if (!str_empty(r->forwarding_obstacle)) {
             explain_inactive_forwarding(h, v, nodes.items[i]);
@@ -358,7 +359,7 @@ static void explain_forwarding(struct plan_steps *h, const struct view *v, struc
     }
     plan_step_add(h, "forwarding", MARK_OK,
                   "open TCP connections survive when traffic moves between running nodes");
-    survival_explain(h, v->plan);
+    survival_explain(h, v->plan, v->verdict->pool);
 }
 
 static const struct problem *first_trouble(const struct plan *p, struct string_list nodes,

@@ -169,7 +169,7 @@ static const char *fast_text(const struct node_reports *reports, struct arena *a
 
     for (const struct node_report *r = reports->items; r < reports->items + reports->whole_count;
          r++) {
-        if (!str_empty(r->report.fast_obstacle))
+        if (!r->is_lost && !str_empty(r->report.fast_obstacle))
             return arena_printf(a, "not in effect, as %s reports: %s", r->node,
                                 r->report.fast_obstacle);
         is_on |= r->report.fast_obstacle != NULL;
@@ -245,7 +245,8 @@ static const struct node_report *forwarding_culprit(const struct plan *p)
          r++) {
         const char *reason = r->report.forwarding_obstacle;
 
-        if ((reason != NULL && *reason == '\0') || decide_stands_aside(&p->world, r->node))
+        if (r->is_lost || (reason != NULL && *reason == '\0') ||
+            decide_stands_aside(&p->world, r->node))
             continue;
         if (reason == NULL ||
             !(r->report.awaits_peer != TRI_ABSENT ? r->report.awaits_peer == TRI_TRUE

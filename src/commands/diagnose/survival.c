@@ -4,7 +4,12 @@
 #include "base/text.h"
 #include "decide/decide_rivals.h"
 
+#include <string.h>
+
 #define SUBJECT "open connections "
+#define INACTIVE "may not survive: forwarding is not active"
+
+enum { POOLS_SHOWN = 4 };
 
 struct survival {
     bool is_certain;  /* that they would survive */
@@ -14,19 +19,73 @@ struct survival {
 /* Why connections that enter through the node, or end at its Pods, would break; or NULL. */
 static const char *obstacle_on(const struct speaker_report *r)
 {
+    if (r->forwarding_obstacle != NULL && strstr(r->forwarding_obstacle, "kube-dummy-if") != NULL)
+        return "kube-router is the Service proxy";
     if (r->proxy == PROXY_IPVS)
         return "kube-proxy uses IPVS";
     return !str_empty(r->protection_obstacle) ? r->protection_obstacle : NULL;
 }
 
-static struct survival survival_of(const struct plan *p, bool is_forwarding, struct arena *a)
+static bool is_entry_node(const struct plan *p, const struct node_report *r)
 {
+    return !r->is_lost && (p->cfg == NULL || !decide_stands_aside(&p->world, r->node));
+}
+
+/* Appends what the entry nodes cannot protect, in one pool or in all. */
+static void add_unprotected(struct text *t, const struct plan *p, const char *only, struct arena *a)
+{
+    struct string_list seen = {.items = (const char *[POOLS_SHOWN]){0}};
+
+    for (size_t i = 0; i < p->reports.whole_count; i++) {
+        const struct node_report *r = &p->reports.items[i];
+
+        for (size_t k = 0; k < r->report.unprotected.count && is_entry_node(p, r); k++) {
+            const char *item = r->report.unprotected.items[k], *nodes = item + strcspn(item, ":");
+            const char *pool = arena_strndup(a, item, (size_t)(nodes - item));
+
+            if (string_list_has(&seen, item) || (only != NULL && !str_eq(pool, only)))
+                continue;
+            if (seen.count == POOLS_SHOWN) {
+                text_add(t, " and others");
+                return;
+            }
+            seen.items[seen.count++] = item;
+            nodes += strspn(nodes, ": ");
+            text_printf(t, "%sthose through pool %s%s%s", t->len > 0 ? " and " : "", pool,
+                        *nodes != '\0' ? " to Pods on " : "", nodes);
+        }
+    }
+}
+
+/* A node that announces nothing still needs a speaker that adopts the connections of its Pods. */
+static void add_unable_nodes(struct text *t, const struct plan *p, struct arena *a)
+{
+    const char **names = arena_calloc(a, p->cfg->nodes.count, sizeof(*names));
+    size_t count = 0;
+
+    for (size_t i = 0; i < p->cfg->nodes.count; i++) {
+        const char *node = p->cfg->nodes.items[i];
+        const struct speaker_report *r = node_reports_of(&p->reports, node);
+
+        if (!node_reports_is_lost(&p->reports, node) &&
+            (r == NULL || r->protection_obstacle == NULL || obstacle_on(r) != NULL))
+            names[count++] = node;
+    }
+    if (count > 0)
+        text_printf(t, "%sthose to Pods on ", t->len > 0 ? " and " : "");
+    text_add_names(t, names, count);
+}
+
+static struct survival survival_of(const struct plan *p, bool is_forwarding, const char *pool,
+                                   struct arena *a)
+{
+    CLEANUP(text_done) struct text lost = {0};
     const char *earlier = NULL;
 
     for (size_t i = 0; i < p->reports.whole_count; i++) {
         const struct node_report *r = &p->reports.items[i];
 
-        if (r->is_lost || (p->cfg != NULL && decide_stands_aside(&p->world, r->node)))
+        if (!is_entry_node(p, r))
             continue;
         if (obstacle_on(&r->report) != NULL)
             return (struct survival){false, arena_printf(a, "would not survive: on %s, %s", r->node,
@@ -37,22 +96,29 @@ static struct survival survival_of(const struct plan *p, bool is_forwarding, str
     }
     if (p->reports.whole_count == 0)
         return (struct survival){false, "may not survive: no speaker reports it"};
+    add_unprotected(&lost, p, pool, a);
+    if (!is_forwarding && lost.len > 0)
+        return (struct survival){
+            false, arena_printf(a, INACTIVE "; %s would not survive", text_str(&lost))};
     if (!is_forwarding)
-        return (struct survival){false, "may not survive: forwarding is not active"};
+        return (struct survival){false, INACTIVE};
     if (earlier != NULL)
         return (struct survival){
             false, arena_printf(a, "may not survive: %s runs an earlier release", earlier)};
-    return (struct survival){true, "would survive, except those to that node's Pods"};
+    add_unable_nodes(&lost, p, a);
+    return (struct survival){lost.len == 0,
+                             arena_printf(a, "would survive, except those to that node's Pods%s%s",
+                                          lost.len > 0 ? " and " : "", text_str(&lost))};
 }
 
 const char *survival_text(const struct plan *p, bool is_forwarding, struct arena *a)
 {
-    return arena_printf(a, SUBJECT "%s", survival_of(p, is_forwarding, a).text);
+    return arena_printf(a, SUBJECT "%s", survival_of(p, is_forwarding, NULL, a).text);
 }
 
-void survival_explain(struct plan_steps *h, const struct plan *p)
+void survival_explain(struct plan_steps *h, const struct plan *p, const struct pool *pool)
 {
-    const struct survival s = survival_of(p, true, h->arena);
+    const struct survival s = survival_of(p, true, pool != NULL ? pool->name : NULL, h->arena);
 
     plan_step_add(h, "forwarding", s.is_certain ? MARK_OK : MARK_INFO,
                   "if a node dies, " SUBJECT "%s", s.text);

@@ -7,8 +7,8 @@
 
 /* Whether open connections would survive it, and if not, why. For `status`. */
 const char *survival_text(const struct plan *p, bool is_forwarding, struct arena *a);
-/* The same as a step of `explain`, for a cluster in which connection forwarding is active. */
-void survival_explain(struct plan_steps *h, const struct plan *p);
+/* The same for one pool, as a step of `explain`, if connection forwarding is active. */
+void survival_explain(struct plan_steps *h, const struct plan *p, const struct pool *pool);
 
 /* ", with a failure timeout of 3 s", or "" if every node has the fast one. */
 const char *survival_timeout_text(const struct node_reports *reports, struct arena *a);

@@ -181,6 +181,8 @@ char *speaker_report_encode(const struct speaker_report *r)
         add_strings(&t, "undiverted", &r->undiverted);
     if (r->unsteered.count > 0)
         add_strings(&t, "unsteered", &r->unsteered);
+    if (r->unprotected.count > 0)
+        add_strings(&t, "unprotected", &r->unprotected);
     if (r->no_carrier.count > 0)
         add_strings(&t, "noCarrier", &r->no_carrier);
     if (r->last_resort.count > 0)
@@ -325,6 +327,7 @@ static void decode_lists(struct speaker_report *r, const json_t *o, struct arena
     r->avoided = strings_of(o, "avoided", a);
     r->undiverted = strings_of(o, "undiverted", a);
     r->unsteered = strings_of(o, "unsteered", a);
+    r->unprotected = strings_of(o, "unprotected", a);
     r->no_carrier = strings_of(o, "noCarrier", a);
     r->last_resort = strings_of(o, "lastResort", a);
     r->proxies = strings_of(o, "proxyArp", a);

@@ -10,6 +10,7 @@
  *      "lastResort": ["eth1"], "left": ["192.0.2.13"], "otherKey": true,
  *      "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle": "...", "forwarding": "",
  *      "awaitsPeer": true, "protection": "", "slowTimeoutMs": 3000,
+ *      "unprotected": ["dmz: ash, fir", "public: "],
  *      "failovers": [{"node": "elm", "by": "oak", "timeMs": 1797861727000, "silent": true,
  *                     "silentMs": 400, "addresses": 2, "connections": 48, "partial": false}],
  *      "diversionObstacle": "...", "avoided": ["fir"], "undiverted": ["default/media"],
@@ -87,6 +88,9 @@ struct speaker_report {
     /* Why connections would not survive a node's death; "": they would. NULL: forwarding is off, or
      * the release does not report it. */
     const char *protection_obstacle;
+    /* "POOL: NODES": connections through this node to Pods there would not survive its death. NODES
+     * is text, and is empty if that holds for all Pods. */
+    struct string_list unprotected;
     int64_t slow_timeout_ms; /* this node's failure timeout; 0: it is the fast one */
     const struct failover_part *failovers;
     size_t failover_count;

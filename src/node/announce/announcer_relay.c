@@ -89,12 +89,12 @@ static void each_link(void *arg, const struct ip_list *ips, relay_link_fn fn, vo
 
 /* --- nodes --- */
 
-static bool is_rival(void *arg, const char *node)
+static bool is_rival(void *arg, const char *node, const struct ip_list *ips)
 {
     const struct announcer *a = arg;
     const struct decide_world *w = a->feed->world(a->feed->arg);
 
-    return w == NULL || decide_is_rival(w, a->options.node, node);
+    return w == NULL || decide_is_rival(w, a->options.node, node, ips);
 }
 
 static enum relay_drain drain_of(void *arg, const char *node)

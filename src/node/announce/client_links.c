@@ -22,7 +22,8 @@ struct search {
     struct subnet *subnets; /* of all Ethernet links */
     size_t subnet_count, subnet_cap;
     const struct interface *link; /* while they are collected */
-    enum ip_family bare_reported;
+    const struct interface *bare; /* a link without an address, or NULL */
+    bool knows_bare;
 
     const struct pool *pool;
     struct ip ip;
@@ -148,12 +149,14 @@ static void match_bare(const struct interface *i, void *arg)
  * the others are not reported. */
 static void report_bare_link(struct search *s)
 {
-    struct bare_search b = {.search = s};
+    struct bare_search b = {.search = s, .found = s->bare};
 
-    if (s->is_found || s->bare_reported == s->ip.family || !pool_allows_interface(s->pool, ""))
+    if (s->is_found || !pool_allows_interface(s->pool, ""))
         return;
-    s->bare_reported = s->ip.family;
-    interfaces_each(s->q->interfaces, match_bare, &b);
+    if (!s->knows_bare)
+        interfaces_each(s->q->interfaces, match_bare, &b);
+    s->knows_bare = true;
+    s->bare = b.found;
     if (b.found != NULL)
         s->fn(s->arg, b.found, s->ip);
 }
@@ -178,12 +181,23 @@ static void report_layer2(struct search *s)
 
 /* --- BGP --- */
 
+static bool is_advertised_to(const struct pool *p, const char *peer)
+{
+    for (size_t i = 0; i < p->bgp_count; i++) {
+        if (p->bgp[i]->peers.count == 0 || string_list_has(&p->bgp[i]->peers, peer))
+            return true;
+    }
+    return false;
+}
+
 static void report_session(void *arg, const struct peering_peer_view *v)
 {
     struct search *s = arg;
     const struct bgp_peer_key *key = &v->bgp.key;
     const struct interface *vrf = find_interface(s, (struct lookup){.name = key->vrf});
 
+    if (!is_advertised_to(s->pool, v->bgp.name))
+        return;
     if (key->address.family == IP_NONE)
         report(s, find_interface(s, (struct lookup){.name = key->interface}));
     else
@@ -203,17 +217,19 @@ static bool report_sessions(struct search *s)
 void client_links_each(const struct client_links_question *q, relay_link_fn fn, void *arg)
 {
     struct search s = {.q = q, .fn = fn, .arg = arg};
-    enum ip_family routed = IP_NONE; /* the sessions' links were reported for this family */
+    enum ip_family routed = IP_NONE; /* the pool's sessions were reported for this family */
     struct prefix done = {0};        /* neighboring IPs of a pool share their links */
 
     interfaces_each(q->interfaces, add_subnets, &s);
     for (size_t i = 0; i < q->count; i++) {
         const struct ip ip = q->ips[i];
 
-        if (s.pool == NULL || !pool_contains(s.pool, ip))
+        if (s.pool == NULL || !pool_contains(s.pool, ip)) {
             s.pool = snapshot_pool_of(q->cfg, &ip, 1);
-        else if (prefix_contains(done, ip) && have_same_subnets(&s, s.ip, ip))
+            routed = IP_NONE;
+        } else if (prefix_contains(done, ip) && have_same_subnets(&s, s.ip, ip)) {
             continue;
+        }
         if (s.pool == NULL)
             continue;
         done = prefix_of(ip, ip.family == IP_V4 ? 27 : 64);
@@ -223,7 +239,7 @@ void client_links_each(const struct client_links_question *q, relay_link_fn fn, 
         s.is_found = false;
         if (s.pool->l2_count > 0)
             report_layer2(&s);
-        s.is_found = s.is_found || (s.pool->bgp_count > 0 && routed == ip.family);
+        s.is_found = s.is_found || routed == ip.family;
         report_route(&s, ip);
         report_route(&s, routes_far_address(ip.family));
     }

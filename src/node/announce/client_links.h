@@ -16,5 +16,6 @@ struct client_links_question {
     size_t count;
 };
 
-/* Calls `fn` at least once for each link and IP family, with an IP whose clients arrive there. */
+/* Calls `fn` at least once for each link, pool and family, with an IP whose clients arrive there.
+ */
 void client_links_each(const struct client_links_question *q, relay_link_fn fn, void *arg);

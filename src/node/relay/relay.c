@@ -49,6 +49,7 @@ struct relay {
     bool needs_survey;
     struct mono surveyed;
     bool stands_aside;
+    uint64_t coverage; /* of `members`, at the last call of `changed` */
     struct other_proxy *proxies;
     const char *other_proxy; /* why no link is used; NULL: none was found */
     char *obstacle;
@@ -74,8 +75,12 @@ static void need_link(void *arg, const struct interface *i, struct ip ip)
     l->shares = r->shares;
     l->round.table.forwards_udp = r->options.forwards_udp;
     l->round.table.notes_opened = r->shadows != NULL;
-    if (mono_before(l->needed, r->surveyed))
+    if (mono_before(l->needed, r->surveyed)) {
         l->test_to = ip;
+        l->pools.count = 0;
+    }
+    if (r->options.is_rival(r->options.arg, r->options.node, &(struct ip_list){&ip, 1, 1}))
+        ip_list_add(&l->pools, ip);
     l->needed = r->surveyed;
 }
 
@@ -111,7 +116,7 @@ static void survey(struct relay *r, struct mono now)
         if (r->other_proxy == NULL && mono_sub(now, r->links.items[i]->needed) < UNNEEDED_NS &&
             ip_list_has(&r->addresses, r->links.items[i]->test_to))
             continue;
-        free(r->links.items[i]);
+        relay_link_free(r->links.items[i]);
         r->links.items[i] = r->links.items[--r->links.count];
     }
 }
@@ -137,6 +142,10 @@ static void report(struct relay *r, struct mono now, const char *obstacle)
 {
     if (r->stands_aside != r->options.stands_aside(r->options.arg)) {
         r->stands_aside = !r->stands_aside;
+        r->options.changed(r->options.arg);
+    }
+    if (r->coverage != r->members.coverage) {
+        r->coverage = r->members.coverage;
         r->options.changed(r->options.arg);
     }
     if (mono_is_due(r->trusted_until, now)) {
@@ -631,7 +640,7 @@ struct relay *relay_free(struct relay *r)
     closed_flows_done(&r->closed);
     timer_stop(&r->next_round);
     for (size_t i = 0; i < r->links.count; i++)
-        free(r->links.items[i]);
+        relay_link_free(r->links.items[i]);
     free(r->links.items);
     ip_list_done(&r->addresses);
     ip_list_done(&r->withdrawn);

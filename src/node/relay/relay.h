@@ -30,10 +30,10 @@ struct relay_options {
     const struct interfaces *interfaces;
     const struct return_path *returns;                             /* may be NULL */
     void (*each_address)(void *arg, relay_ip_fn fn, void *fn_arg); /* our IPs that no node has */
-    /* Each link on which clients of these IPs arrive, with one of the IPs for each family. */
+    /* Each link on which clients of these IPs arrive, with an IP of each pool and family. */
     void (*each_link)(void *arg, const struct ip_list *ips, relay_link_fn fn, void *fn_arg);
-    /* False if no IP can move between that node and ours, so it need not be a verified peer. */
-    bool (*is_rival)(void *arg, const char *node);
+    /* False if none of the IPs can move between that node and ours: decide_is_rival. */
+    bool (*is_rival)(void *arg, const char *node, const struct ip_list *ips);
     enum relay_drain (*drain_of)(void *arg, const char *node);
     bool (*announces)(void *arg, struct ip ip); /* this node does, in Layer 2 */
     /* NULL if no EndpointSlice lists the IP; "" if it has no node. Valid until the next call. */
@@ -41,7 +41,7 @@ struct relay_options {
     /* This node has adopted connections to the IP that had entered through `node`. May be NULL. */
     void (*adopted)(void *arg, const char *node, struct ip ip, size_t count);
     bool (*stands_aside)(void *arg); /* other nodes announce IPs, and ours cannot */
-    void (*changed)(void *arg);      /* relay_obstacle or relay_is_advertised */
+    void (*changed)(void *arg);      /* relay_obstacle, relay_is_advertised, or who is a peer */
     void *arg;
 };
 
@@ -75,7 +75,7 @@ void relay_finish_handoff(struct relay *r, void (*done)(void *arg), void *arg); 
 void relay_tell_shutdown(const struct relay *r);
 
 /*
- * NULL while this node forwards to every live rival on every link. Otherwise the first reason why
+ * NULL while this node forwards to the live rivals of each link. Otherwise the first reason why
  * it does not; it still forwards to verified peers. A reason must last a few seconds to replace
  * NULL, so a joining node does not cause one. A new link that cannot be used counts at once.
  */

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define RENEW_NS (30 * NS_PER_SEC)
@@ -21,6 +22,12 @@ struct relay_link *relay_link_new(const char *name, enum ip_family family)
     (void)snprintf(l->name, sizeof(l->name), "%s", name);
     memcpy(t->interface, l->name, sizeof(t->interface));
     return l;
+}
+
+void relay_link_free(struct relay_link *l)
+{
+    ip_list_done(&l->pools);
+    free(l);
 }
 
 /* --- the interface --- */
@@ -105,8 +112,8 @@ const char *relay_link_obstacle(const struct relay_link *l)
     if (l->ifindex == 0)
         return "it is gone, or is not an Ethernet interface";
     if (l->self.ip.family == IP_NONE)
-        return "this node has no address in a subnet there; give each node one, or list the "
-               "interfaces of the clients in the L2Advertisement";
+        return "this node has no address in a subnet there; give each node one, if need be from a "
+               "private subnet, or leave a link without clients out of the L2Advertisement's interfaces";
     if (l->error == -EPERM)
         return "the speaker lacks the NET_ADMIN capability";
     if (l->error < 0)

@@ -9,8 +9,9 @@
 struct relay_link {
     char name[IFNAMSIZ];
     enum ip_family family;
-    struct mono needed; /* when clients could last arrive here */
-    struct ip test_to;  /* one of their LoadBalancer IPs */
+    struct mono needed;   /* when clients could last arrive here */
+    struct ip test_to;    /* one of their LoadBalancer IPs */
+    struct ip_list pools; /* sorted IPs that stand for those of their pools that we may announce */
 
     uint32_t ifindex; /* 0: it is gone, or not Ethernet */
     uint32_t carrier_ups;
@@ -34,8 +35,8 @@ struct relay_link {
     struct relay_round round;
 };
 
-/* Release the link with free(). */
 struct relay_link *relay_link_new(const char *name, enum ip_family family);
+void relay_link_free(struct relay_link *l);
 
 /* Reads the interface's index and addresses. Uses `preferred` if the interface has that address.
  * Returns whether the interface has changed. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "relay/relay_members.h"
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -19,7 +20,7 @@ enum { SHUTDOWN_HELLOS = 2 }; /* peers do not reply, so the hello is sent twice 
 bool relay_links_are_blocked(const struct relay_links *links)
 {
     for (size_t i = 0; i < links->count; i++) {
-        if (relay_link_was_never_usable(links->items[i]))
+        if (links->items[i]->pools.count > 0 && relay_link_was_never_usable(links->items[i]))
             return true;
     }
     return false;
@@ -194,7 +195,7 @@ static char *fault_of(const struct census *c, const struct relay_peer *p)
             l->fsm.count == RELAY_PEERS_MAX
                 ? "is beyond the limit of 127 peers in one subnet"
                 : "does not forward connections in this subnet; if it is in another one, "
-                  "give the two nodes different pools or exclude one");
+                  "exclude it from this link's pools with nodeSelectors");
     if (relay_peer_is_abandoned(p, c->now))
         return xstrdup("no longer forwards connections; enable that for its speaker");
     if (p->is_verified && !relay_peer_has_failed(p))
@@ -280,8 +281,10 @@ static void check_member(const struct membership_peer *m, void *arg)
         return;
     if (membership_interfaces(o->membership, m->node)->report.capabilities != 0)
         greet(c, m->node, p);
+    if (p == NULL || !p->is_verified)
+        c->members->coverage = hash_text(c->members->coverage, m->node);
     fault = c->obstacle == NULL ? fault_of(c, p) : NULL;
-    if (fault == NULL || !o->is_rival(o->arg, m->node))
+    if (fault == NULL || !o->is_rival(o->arg, m->node, &c->link->pools))
         return;
     c->members->blames_peer = true;
     c->obstacle =
@@ -313,16 +316,19 @@ char *relay_members_check(struct relay_members *m, struct mono now)
     m->is_blocked = is_blocked;
     m->has_lost_entries &= holds_packets(m->links, now);
     m->has_missing = false;
+    m->coverage = 0;
     relay_members_update(m, now);
     for (size_t i = 0; i < m->links->count && c.obstacle == NULL; i++) {
         const struct relay_link *l = m->links->items[i];
 
-        if (relay_link_obstacle(l) != NULL)
+        if (relay_link_obstacle(l) != NULL && (l->pools.count > 0 || l->self.ip.family != IP_NONE))
             c.obstacle =
                 xasprintf("IPv%d on %s: %s", (int)l->family, l->name, relay_link_obstacle(l));
     }
     for (size_t i = 0; i < m->links->count; i++) {
         c.link = m->links->items[i];
+        for (size_t k = 0; k < c.link->pools.count; k++)
+            m->coverage = hash_text(m->coverage, ip_format(c.link->pools.items[k]).s);
         if (relay_link_obstacle(c.link) != NULL || m->is_leaving)
             continue;
         membership_each(m->options->membership, check_member, &c);

@@ -9,7 +9,7 @@ struct relay_links {
     size_t count, cap;
 };
 
-/* Whether clients arrive on a link on which this node has never had an address. */
+/* Whether our clients arrive on a link on which this node has never had an address. */
 bool relay_links_are_blocked(const struct relay_links *links);
 
 /* Set the first two fields, and leave the rest zero. */
@@ -20,11 +20,12 @@ struct relay_members {
     struct mono hello_at, hurry_until;
     struct mono hellos_paid; /* no greeting starts before this, even in a hurry */
     struct mono replies_due; /* until then, the others may still be setting up a new link */
-    bool blames_peer;        /* the obstacle of the last check is another node's */
-    bool has_missing;        /* the last check found a speaker to greet */
-    bool is_blocked;         /* as the peers were last told */
-    bool has_heard[2];       /* a hello for IPv4, and one for IPv6 */
-    uint32_t shadow_epoch;   /* for the hellos, like the next one */
+    uint64_t coverage;     /* a hash of the pools of each link, and the members that are no peers */
+    bool blames_peer;      /* the obstacle of the last check is another node's */
+    bool has_missing;      /* the last check found a speaker to greet */
+    bool is_blocked;       /* as the peers were last told */
+    bool has_heard[2];     /* a hello for IPv4, and one for IPv6 */
+    uint32_t shadow_epoch; /* for the hellos, like the next one */
     bool adopts;
     bool has_lost_entries; /* relay_members_tell_loss */
     bool is_leaving; /* the others no longer talk to this speaker, so its view of them is frozen */

@@ -2,9 +2,14 @@
 #include "status/survival_report.h"
 
 #include "announce/history_failovers.h"
+#include "base/text.h"
 #include "relay/relay.h"
 #include "relay/shadows.h"
 #include "rules/node_proxy.h"
+
+#include <stdlib.h>
+
+enum { POOLS_MAX = 64 }; /* a report has no room for more */
 
 static const char *protection_obstacle(const struct announcer *a)
 {
@@ -21,17 +26,77 @@ static const char *protection_obstacle(const struct announcer *a)
     return obstacle != HANDOFF_OK ? handoff_result_text(obstacle) : "";
 }
 
+struct outsiders {
+    const char *ours;
+    const struct relay_link *link;
+    const char **names;
+    size_t count, cap;
+};
+
+static void add_outsider(const struct membership_peer *m, void *arg)
+{
+    struct outsiders *o = arg;
+    const struct relay_fsm *f = &o->link->fsm;
+
+    for (const struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
+        if (p->is_verified && str_eq(p->node, m->node))
+            return;
+    }
+    o->names = array_grow(o->names, &o->cap, o->count + 1, sizeof(*o->names));
+    if ((m->alive || m->is_kept_out) && !str_eq(m->node, o->ours))
+        o->names[o->count++] = m->node;
+}
+
+static bool has_addressed_link(const struct relay *relay, struct ip ip)
+{
+    const struct relay_link *l;
+
+    for (size_t i = 0; (l = relay_link_at(relay, i)) != NULL; i++) {
+        if (l->self.ip.family != IP_NONE && ip_list_has(&l->pools, ip))
+            return true;
+    }
+    return false;
+}
+
+/* As in handoff_checks.c, a Pod's node must be a verified peer on each of the pool's links. */
+static void add_unprotected(struct string_list *all, const struct announcer *announcer,
+                            const struct relay_link *l, struct arena *a)
+{
+    struct outsiders o = {.ours = announcer_options(announcer)->node, .link = l};
+    CLEANUP(text_done) struct text nodes = {0};
+
+    if (relay_link_obstacle(l) == NULL)
+        membership_each(announcer_membership(announcer), add_outsider, &o);
+    if (o.count > 1)
+        qsort(o.names, o.count, sizeof(*o.names), str_cmp_ptr);
+    text_add_names(&nodes, o.names, o.count);
+    free(o.names);
+    for (size_t i = 0; i < l->pools.count && all->count < POOLS_MAX; i++) {
+        const struct ip ip = l->pools.items[i];
+        const struct pool *p = snapshot_pool_of(announcer_config(announcer), &ip, 1);
+
+        if (p == NULL || (o.count == 0 && has_addressed_link(announcer_relay(announcer), ip)))
+            continue;
+        all->items[all->count] = arena_printf(a, "%s: %s", p->name, text_str(&nodes));
+        all->count += !string_list_has(all, all->items[all->count]);
+    }
+}
+
 void survival_report_fill(struct speaker_report *r, const struct announcer *announcer,
                           struct arena *a)
 {
     const struct announcer_options *o = announcer_options(announcer);
     const struct membership *m = announcer_membership(announcer);
+    const struct relay *relay = announcer_relay(announcer);
     struct failover_part *parts = arena_calloc(a, HISTORY_FAILOVERS_MAX, sizeof(*parts));
 
     r->failovers = parts;
     r->failover_count = history_failovers(parts, announcer_history(announcer), o->node);
     if (o->forwards_connections)
         r->protection_obstacle = protection_obstacle(announcer);
+    r->unprotected.items = arena_calloc(a, POOLS_MAX, sizeof(char *));
+    for (size_t i = 0; relay != NULL && relay_link_at(relay, i) != NULL; i++)
+        add_unprotected(&r->unprotected, announcer, relay_link_at(relay, i), a);
     if (m != NULL && membership_has_fast(m) && membership_timeout_ns(m) > FAST_AUTO_TIMEOUT_NS)
         r->slow_timeout_ms = membership_timeout_ns(m) / NS_PER_MS;
 }

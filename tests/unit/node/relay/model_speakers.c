@@ -489,7 +489,7 @@ static void each_link(void *arg, const struct ip_list *ips, relay_link_fn fn, vo
     fn(fn_arg, &(struct interface){.ifindex = IFINDEX, .name = "eth0"}, ips->items[0]);
 }
 
-static bool is_rival(void *arg, const char *node)
+static bool is_rival(void *arg, const char *node, const struct ip_list *ips)
 {
     return true;
 }
