@@ -941,6 +941,7 @@ void repository_settle(struct manifest *m)
     repository_build(m);
     if (m->read_live == NULL)
         repository_note_patches(m->repository);
+    repository_note_nulls(m->repository);
     repository_add_chart_objects(m);
     repository_check_inline_values(m->repository);
     repository_digest_templates(m->repository);

@@ -206,7 +206,6 @@ void repository_add_chart_objects(struct manifest *m)
     struct repository *r = m->repository;
     const size_t first = r->document_count;
 
-    repository_note_nulls(r);
     for (size_t i = 0; i < r->value_count; i++)
         add_from(m, first, r->values[i]);
     for (size_t i = 0; i < first; i++) {
