@@ -27,7 +27,8 @@ def test_the_command_of_the_readme_installs_the_chart(show):
     """This cluster has no kubelets, so nothing waits for the Pods or their webhooks."""
     command, manifest = re.findall(r"```\w+\n(.*?)\n```", show("readme"), re.DOTALL)
     with ControlPlane() as plane:
-        helm.run(*command.split(), "--plain-http", "--wait=false", "--set=crds.validationFailurePolicy=Ignore", config=plane.kubeconfig("admin"))
+        helm.run(*command.split(), "--plain-http", "--wait=false", "--set=crds.validationFailurePolicy=Ignore",
+                 config=plane.kubeconfig("admin"))
         [speakers] = plane.admin.list("DaemonSet", helm.NAMESPACE)
         assert speakers["spec"]["template"]["spec"]["containers"][0]["image"].endswith("/team/steellb:1.2.3")
         helm.run("kubectl", "wait", "--for=condition=Established", "crd", "--all", config=plane.kubeconfig("admin"))
