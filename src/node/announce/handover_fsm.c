@@ -159,9 +159,14 @@ static void enter(struct step *s, enum handover_state state, int64_t delay_ns)
 }
 
 /* Backups take turns. Each has enough time to ask all speakers before the next one starts. */
+static int64_t turn_delay_ns(const struct handover_fsm *f)
+{
+    return ASK_NS * (ASKS_FEW + 1) * f->wish.backup_rank;
+}
+
 static void watch(struct step *s)
 {
-    enter(s, HANDOVER_WATCHING, WATCH_NS + ASK_NS * (ASKS_FEW + 1) * s->f->wish.backup_rank);
+    enter(s, HANDOVER_WATCHING, WATCH_NS + turn_delay_ns(s->f));
 }
 
 /* True if a message is due; schedules the next one. */
@@ -661,6 +666,10 @@ static void hear_watching(struct step *s, const struct handover_heard *h)
         return;
     if (h->stance != STANCE_NONE || (!s->f->is_exclusive && h->age != VIEW_OLDER)) {
         enter(s, HANDOVER_IDLE, -1);
+    } else if (s->f->is_exclusive && s->f->tries == 0 && s->f->wish.backup_rank > 0) {
+        /* This is no reply, so all backups have heard it. They still take turns. */
+        if (h->age == VIEW_OLDER)
+            s->f->due = mono_earlier(s->f->due, mono_add(s->c->now, turn_delay_ns(s->f)));
     } else if (h->age == VIEW_OLDER || (h->age == VIEW_SAME && s->f->wish.role == ROLE_RUNNER_UP)) {
         start_wanting(s);
         s->f->was_announced = true;
