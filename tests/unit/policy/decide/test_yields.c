@@ -183,7 +183,7 @@ static void test_a_serving_pod_yields_only_to_a_serving_pod(void **state)
         set_up(&f, &row);
         for (size_t k = 0; k < f.cfg.nodes.count; k++)
             f.nodes[k].capabilities =
-                CAPABILITIES_ALL &
+                (CAPABILITY(FEATURE_SERVING_YIELD + 1) - 1) &
                 ~(f.nodes[k].capabilities == 0 ? CAPABILITY(FEATURE_SERVING_YIELD) : 0);
         check_both(&f, &row);
     }
