@@ -25,7 +25,7 @@ PATCHES = {"merge": "application/merge-patch+json", "strategic": "application/st
            "json": "application/json-patch+json", "apply": "application/apply-patch+yaml"}
 METALLB = "metallb.io/v1beta1"
 APIS = {
-    "Deployment": "apps/v1", "DaemonSet": "apps/v1", "EndpointSlice": "discovery.k8s.io/v1",
+    "Deployment": "apps/v1", "DaemonSet": "apps/v1", "StatefulSet": "apps/v1", "EndpointSlice": "discovery.k8s.io/v1",
     "CustomResourceDefinition": "apiextensions.k8s.io/v1",
     "ValidatingWebhookConfiguration": "admissionregistration.k8s.io/v1",
     "Role": "rbac.authorization.k8s.io/v1", "RoleBinding": "rbac.authorization.k8s.io/v1",

@@ -2,7 +2,8 @@
 
 // A server for Pods that answers each TCP or UDP message with ".". For two seconds after SIGTERM it
 // answers "E", which asks the client to close its connection. "echo busy" only uses CPU time.
-// The TCP message "N" also gets the host's name, after that character.
+// The TCP message "N" also gets the host's name, after that character. "echo slow" needs START_S
+// seconds until it listens.
 //
 // "echo named" ignores SIGTERM, and takes lines that consist of a verb and a text. It answers with
 // the text and the host's name. After the verb "C" it closes the connection, and after "R" it
@@ -19,6 +20,7 @@
 #include <unistd.h>
 
 enum { PORT = 8080, EVENTS = 256, BACKLOG = 1024, GRACE_S = 2, SOCKETS = 4096, LINE = 128 };
+enum { START_S = 20 };
 
 static volatile sig_atomic_t is_ending; /* global: a signal handler has no argument */
 
@@ -129,8 +131,11 @@ static void answer(int poll, int tcp, int udp, int fd)
 int main(int argc, char **argv)
 {
     int poll = epoll_create1(0);
-    int tcp = open_port(poll, SOCK_STREAM), udp;
+    int tcp, udp;
 
+    if (argc == 2 && strcmp(argv[1], "slow") == 0)
+        sleep(START_S);
+    tcp = open_port(poll, SOCK_STREAM);
     if (argc == 2 && strcmp(argv[1], "named") == 0)
         serve_named(poll, tcp);
     udp = open_port(poll, SOCK_DGRAM);

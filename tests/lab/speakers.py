@@ -53,7 +53,7 @@ class Speakers:
 
     # --- processes ---
 
-    def start(self, node, *flags, gossip=True, files=None, env=None, wrapper=()):
+    def start(self, node, *flags, gossip=True, files=None, env=None, wrapper=(), program=None):
         """`files` are those of /etc/metallb. `wrapper` is a command that executes its arguments."""
         name = f"speaker-{node}"
         if self.plane.admin.find("Pod", name, NAMESPACE) is None:
@@ -71,7 +71,7 @@ class Speakers:
             settings.update(METALLB_ML_BIND_ADDR=MANAGEMENT[node], METALLB_ML_LABELS="app=metallb,component=speaker")
         title = f"{name}-{next(Speakers._serial)}"
         socket = f"--control-socket={self.plane.folder}/{title}.sock"  # the default is one path for the whole machine
-        argv = [*wrapper, binary(), "speaker", "--port=0", "--log-level=debug", socket, *flags]
+        argv = [*wrapper, program or binary(), "speaker", "--port=0", "--log-level=debug", socket, *flags]
         self.programs[node] = self.plane.run(title, argv, self.net, node, dict(settings, **(env or {})))
         return self.programs[node]
 

@@ -167,6 +167,9 @@
  *                   IP lacks a route or a single owner, or the  the hash: steady, shared or several
  *                   client's cache or MetalLB's hash names      addresses, terminating endpoints,
  *                   another node.                               a doubted node.
+ *   L4-unready      After that time, the owner's Pod does not   No forwarding, a UDP or SCTP port,
+ *                   serve or terminates, and an allowed node    a late yield, any-backends, a
+ *                   has a better one.                           doubted node.
  *   L4-unsteered    After that time, a node announces a shared  The speakers run without
  *                   IP, and neither serves nor steers a Service forwarding.
  *                   on it that has endpoints.

@@ -145,6 +145,13 @@ static struct service_facts read_service(const struct api_object *o)
     s.sharing_key = json_annotation(o->json, "metallb.io/" ANNOTATION_SHARING);
     s.sharing_key = s.sharing_key != NULL ? s.sharing_key : "";
     s.is_local = str_eq(json_text_at(o->json, "spec.externalTrafficPolicy"), "Local");
+    s.may_follow_probes = !str_eq(json_annotation(o->json, ANNOTATION_YIELD), "late");
+    json_array_foreach(json_at(o->json, "spec.ports"), i, item)
+    {
+        const char *protocol = json_text_at(item, "protocol");
+
+        s.may_follow_probes &= !str_eq(protocol, "UDP") && !str_eq(protocol, "SCTP");
+    }
     s.takes_any_backends = str_eq(json_annotation(o->json, ANNOTATION_SHARE), "any-backends");
     count = json_annotation(o->json, ANNOTATION_ADDRESSES);
     s.wanted = !str_empty(s.sharing_key) ? 1 : str_eq(count, "3") ? 3 : str_eq(count, "2") ? 2 : 1;
@@ -172,7 +179,6 @@ bool services_may_share(const struct service_facts *a, const struct service_fact
 static struct endpoint_facts read_endpoints(int service)
 {
     struct endpoint_facts e = {0};
-    unsigned healthy = 0, ending = 0;
     const struct api_object *o;
     const json_t *item;
     size_t k;
@@ -189,11 +195,11 @@ static struct endpoint_facts read_endpoints(int service)
 
             e.serving |= is_ready || serves ? node : 0;
             e.staying |= is_ready && stays ? node : 0;
-            healthy |= serves && stays ? node : 0;
-            ending |= serves && !stays ? node : 0;
+            e.healthy |= serves && stays ? node : 0;
+            e.ending |= serves && !stays ? node : 0;
         }
     }
-    e.ready = e.staying == 0 || ending == 0 ? e.staying : healthy != 0 ? healthy : ending;
+    e.ready = e.staying == 0 || e.ending == 0 ? e.staying : e.healthy != 0 ? e.healthy : e.ending;
     return e;
 }
 

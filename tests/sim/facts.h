@@ -21,15 +21,17 @@ struct service_facts {
     const char *sharing_key; /* "": none */
     unsigned ports;          /* a bit for each */
     bool is_local, has_v4, has_v6;
+    bool may_follow_probes;  /* it has only TCP ports, and does not yield late */
     bool takes_any_backends; /* ANNOTATION_SHARE */
     int wanted;              /* addresses of each family */
     const char *app;         /* its selector */
 };
 
 struct endpoint_facts {
-    unsigned serving; /* nodes with an endpoint that counts */
-    unsigned staying; /* those with one that is ready, and does not terminate */
-    unsigned ready;   /* those to which the others yield */
+    unsigned serving;         /* nodes with an endpoint that counts */
+    unsigned staying;         /* those with one that is ready, and does not terminate */
+    unsigned ready;           /* those to which the others yield */
+    unsigned healthy, ending; /* those with a Pod that passes its probe, and stays or does not */
 };
 
 struct pool_facts {

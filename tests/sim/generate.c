@@ -312,6 +312,22 @@ static void roll_pod(struct generator *g)
     }
 }
 
+/* All nodes have a published Pod, and the probes of some fail for a while. */
+static void flap_probes(struct generator *g)
+{
+    const int app = below(g, 3);
+    char on[NODES_MAX + 1] = "";
+
+    memset(on, 'R', NODES_MAX);
+    for (int turns = 2 + below(g, 4); turns > 0; turns--) {
+        char *pod = &on[below(g, g->script->shape.nodes)];
+
+        *pod = *pod == 'R' ? 'U' : 'R';
+        add_pods(g, app, on);
+        g->delay = any_delay(g);
+    }
+}
+
 /* After an outage of the API server, all nodes can look unready for a moment. */
 static void lose_all_nodes(struct generator *g)
 {
@@ -501,6 +517,7 @@ static const struct choice {
     {SINGLE, LAYER_2, 3, .fn = add_single_fault},
     {FORWARDING, SERVICE, 4, .pattern = "forwarding n$N for=<1500|4000|15000>"},
     {PUBLISHED, ENDPOINTS, 4, .pattern = "pods a<0|1|2> on=<R|P|U|-><R|P|U|-><R|P|T>"},
+    {PUBLISHED, LOCAL, 4, .fn = flap_probes},
     {BACKENDS, SERVICE, 4, .pattern = "apply s$S steellb.io/share=<any-backends|any-backends|>"},
     {NODE_IPS, SERVICE, 12, .pattern = "apply s$S metallb.io/address-pool=<p5|p5|p5|>"},
     {NODE_IPS, SERVICE, 8, .pattern = "apply n$N unready=1", .undo = "apply n$= unready="},

@@ -39,7 +39,8 @@ struct record {
     bool is_former;   /* no longer in the prefix of its pool, and announced for another hour */
     int64_t unclear_until;
 
-    unsigned ready; /* nodes with a ready endpoint */
+    unsigned ready;           /* nodes with a ready endpoint */
+    unsigned healthy, ending; /* struct endpoint_facts; 0 if no probe may move the IP */
     unsigned draining;
     struct endpoint_facts of_group[SERVICES]; /* sharing_group_of; only those of Local Services */
     unsigned group;
@@ -190,6 +191,27 @@ static unsigned read_services(struct record *r, struct ip ip)
     return serving;
 }
 
+/* A probe is a cause for a move only if no Service on the IP would lose connections by it. */
+static void read_probes(struct record *r)
+{
+    bool follows = r->is_local && r->group == 0 && !cluster_shape()->no_forwarding;
+    unsigned healthy = 0, ending = 0;
+
+    for (unsigned rest = r->services; rest != 0; rest &= rest - 1) {
+        follows &= facts()->services[__builtin_ctz(rest)].may_follow_probes;
+        healthy |= facts()->endpoints[__builtin_ctz(rest)].healthy;
+        ending |= facts()->endpoints[__builtin_ctz(rest)].ending;
+    }
+    if (follows && (r->healthy | r->ending) != 0)
+        stamp(r->changed_at, (healthy ^ r->healthy) | (ending ^ r->ending));
+    else if (follows && (healthy | ending) != r->objects.serving)
+        stamp(r->changed_at, healthy | ending);
+    r->healthy = follows ? healthy : 0;
+    r->ending = follows ? ending : 0;
+    if (r->healthy != 0)
+        r->objects.ready = r->healthy;
+}
+
 /* Speakers go on with the last valid configuration. */
 static void read_objects(const struct address *a, const struct facts *config)
 {
@@ -216,6 +238,7 @@ static void read_objects(const struct address *a, const struct facts *config)
     r->objects.serving = serving;
     r->objects.ready = r->ready != 0 ? r->ready : serving;
     r->objects.is_local = r->is_local;
+    read_probes(r);
 }
 
 static bool annotation_differs(const struct api_change *c, const char *key)
@@ -582,7 +605,7 @@ static bool has_cause(const struct look *l, int from, int to)
         return true;
     if (r->is_steady &&
         r->steady_since < l->c->nodes[from].view_from - (l->c->bad_proxies != 0 ? PROXY_NS : 0))
-        return r->is_local && (r->ready & NODE_BIT(from)) == 0;
+        return r->is_local && (r->ready & r->objects.ready & NODE_BIT(from)) == 0;
     for (int node = 0; node < NODES_MAX; node++) {
         bool was_awaited = !r->is_steady && (l->c->behind & NODE_BIT(node)) != 0;
 
@@ -657,7 +680,7 @@ static unsigned standbys_of(const struct look *l)
 
     if (r->is_former || l->is_unclear || (r->is_shared && r->is_local))
         return 0;
-    return able_nodes(l) & (r->is_local ? r->ready : EVERY_NODE);
+    return able_nodes(l) & (r->is_local ? r->ready & r->objects.ready : EVERY_NODE);
 }
 
 static void check_liveness(const struct look *l)
@@ -665,6 +688,8 @@ static void check_liveness(const struct look *l)
     const struct record *r = l->record;
     struct served s = {.objects = &r->objects,
                        .able = {r->tracks[LAYER2].able, r->tracks[BGP].able},
+                       .healthy = r->healthy,
+                       .ending = r->ending,
                        .is_several = r->is_several,
                        .is_unclear = l->is_unclear};
 

@@ -88,7 +88,8 @@ void filters_look(const struct circumstances *c, const struct address *a, unsign
 struct served {
     const struct client_objects *objects;
     unsigned able[PROTOCOLS];
-    struct ip hashed; /* the IP whose hash alone elects the node; else IP_NONE */
+    unsigned healthy, ending; /* struct endpoint_facts; 0 if no probe may move the IP */
+    struct ip hashed;         /* the IP whose hash alone elects the node; else IP_NONE */
     bool is_several, is_unclear;
 };
 

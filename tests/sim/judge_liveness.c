@@ -185,6 +185,7 @@ static void check_calm(const struct circumstances *c, const struct address *a,
     unsigned owners = a->nodes[LAYER2], candidates = o->allowed[LAYER2];
     unsigned routers = o->allowed[BGP] & ~facts()->drained;
     unsigned preferred = candidates & ~facts()->draining;
+    const unsigned serving = candidates & ((candidates & s->healthy) != 0 ? s->healthy : s->ending);
 
     if (candidates != 0 && (__builtin_popcount(owners) != 1 || (owners & candidates) == 0))
         fail("L4-unserved", a, owners, "answers, instead of one allowed node");
@@ -195,6 +196,8 @@ static void check_calm(const struct circumstances *c, const struct address *a,
     if (candidates != 0 && s->hashed.family != IP_NONE && o->ready == o->serving &&
         c->doubted == 0 && owners != elected(preferred != 0 ? preferred : candidates, s->hashed))
         fail("L4-misplaced", a, owners, "answers, and a new cluster would elect another node");
+    if (serving != 0 && c->doubted == 0 && (owners & serving) == 0)
+        fail("L4-unready", a, owners, "answers, and another allowed node has a better Pod");
     sharing_check_calm(a, c->doubted == 0 ? preferred : 0);
 }
 

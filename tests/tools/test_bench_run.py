@@ -17,7 +17,7 @@ if name == "clients":
     print("{}", file=open(sys.argv[sys.argv.index("--raw") + 1], "a"))
 sys.exit(int(os.environ.get(name, 0)))
 """
-DEFAULTS = ["forwarding", "balance", "clients", "clients_chart", "reboots", "reboots"]
+DEFAULTS = ["forwarding", "balance", "clients", "clients_chart", "serving", "reboots", "reboots"]
 
 
 @pytest.fixture

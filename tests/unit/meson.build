@@ -206,6 +206,7 @@ foreach name, entry : {
   'decide/routes_properties': [decide_fixture],
   'decide/weights': [decide_fixture],
   'decide/yields': [decide_fixture, decide],
+  'decide/serving': [decide_fixture, decide],
   'diagnose/plan_path': [diagnose, manifest],
   'diagnose/plan_verdict': [diagnose],
   'diagnose/releases': [diagnose],

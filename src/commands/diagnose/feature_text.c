@@ -38,6 +38,8 @@ const char *feature_title(enum feature f)
         return "balancing one IP across nodes";
     case FEATURE_SERVING_YIELD:
         return "waiting for a serving Pod in rolling updates";
+    case FEATURE_SERVING_FIRST:
+        return "preferring nodes with a serving Pod";
     }
     return feature_name(f);
 }

@@ -20,6 +20,7 @@ static const char *const names[FEATURES] = {
     [FEATURE_SHARING] = "any-backends",
     [FEATURE_BALANCE] = "balance",
     [FEATURE_SERVING_YIELD] = "serving-yield",
+    [FEATURE_SERVING_FIRST] = "serving-first",
 };
 
 const char *feature_name(enum feature f)

@@ -489,6 +489,7 @@ static bool put_protocol(struct announcer *a, struct announced *s, enum announce
                                        .protocol = protocol,
                                        .is_shared = verdict->is_shared,
                                        .endpoints_hash = verdict->endpoints_hash,
+                                       .follows_probes = verdict->l2.grade >= PODS_SERVE,
                                        .is_routed = question.is_routed,
                                        .count = verdict->ip_count};
     CLEANUP(xfreep) struct handover_address *addresses = NULL;

@@ -43,6 +43,7 @@ struct party {
     struct handover_wish wish;
     struct ip first; /* address of the Service, by which its nodes are ranked */
     uint64_t endpoints_hash;
+    bool follows_probes;
     bool has_siblings; /* the Service has further addresses */
     bool is_lasting;   /* the address is shared, or not announced like the others of the Service */
     bool is_announced; /* as of the last put */
@@ -355,12 +356,15 @@ static bool have_same_endpoints(const struct record *r)
 /*
  * Services on one address elect different nodes if their first addresses differ. The election of a
  * dual-stack Service then counts, so that its addresses stay together; of several, that with the
- * lowest first address. Returns less than 0 if that of `a` counts.
+ * lowest first address. Before that, a probe must not move a Service that cannot afford it, such as
+ * one with UDP flows. Returns less than 0 if that of `a` counts.
  */
 static int election_cmp(const struct party *a, const struct party *b)
 {
     if (elects(a) != elects(b))
         return elects(a) ? -1 : 1;
+    if (a->follows_probes != b->follows_probes)
+        return a->follows_probes ? 1 : -1;
     if (a->has_siblings != b->has_siblings)
         return a->has_siblings ? -1 : 1;
     return ip_cmp(a->first, b->first);
@@ -382,7 +386,8 @@ static const struct party *leader_of(const struct event_scope *e, const struct r
             leader = p;
     }
     for (const struct party *p = r->parties; p != NULL; p = p->next) {
-        bool is_same = elects(p) == elects(leader) && ip_eq(p->first, leader->first);
+        bool is_same = elects(p) == elects(leader) && ip_eq(p->first, leader->first) &&
+                       p->follows_probes == leader->follows_probes;
 
         if ((is_same || !one_counts) && p->wish.role > leader->wish.role)
             leader = p;
@@ -472,6 +477,7 @@ static void join(struct handover *h, const struct handover_service *s,
     p->first = s->addresses[0].ip;
     p->has_siblings = s->count > 1;
     p->endpoints_hash = s->endpoints_hash;
+    p->follows_probes = s->follows_probes;
 }
 
 static struct party *party_of(const struct event_scope *e, const struct handover_service *s,

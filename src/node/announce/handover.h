@@ -48,6 +48,7 @@ struct handover_service {
     enum announce_protocol protocol;
     bool is_shared;
     uint64_t endpoints_hash; /* struct node_verdict */
+    bool follows_probes;     /* its Layer 2 election has preferred serving Pods */
     bool is_routed;          /* struct handover_question */
     struct handover_address *addresses;
     size_t count;

@@ -85,7 +85,7 @@ static unsigned l2_backup_rank(const struct handover_question *q, enum handover_
 {
     const struct node_verdict *verdict = q->verdict;
 
-    if (role == ROLE_ABLE && verdict->l2.has_yielded)
+    if (role == ROLE_ABLE && verdict->l2.grade != PODS_ANY)
         return last_backup_rank(q, verdict->l2.eligible_count > 3 ? verdict->world->cfg->nodes.count
                                                                   : 0);
     return role == ROLE_ELIGIBLE && q->has_controller ? backup_rank(verdict) : 0;

@@ -71,6 +71,7 @@ struct decide_world {
     const struct decide_node *nodes; /* one for each of cfg->nodes, same order */
     bool ignore_exclude_lb;          /* --ignore-exclude-lb */
     bool lists_all_nodes;            /* in each struct l2_verdict, even in large clusters */
+    bool assumes_forwarding;         /* a plan of files, which have no reports of speakers */
     /* Caches for a speaker, which evaluates all Services repeatedly; otherwise NULL. With
      * `ranking`, every verdict is short and may count only the eligible nodes that were evaluated:
      * at least two, if that many exist. */
@@ -118,8 +119,9 @@ struct decide_service {
     const struct pool *pool; /* of its addresses; NULL without, and every verdict is empty */
     const struct ip *addrs;  /* in the order of the status; the first decides the election */
     size_t addr_count;
-    const char *home;  /* planned home node, not yet in the annotation; may be NULL */
-    bool is_held_back; /* plan/plan.c: it shares its address with a Service that does not yield */
+    const char *home;    /* planned home node, not yet in the annotation; may be NULL */
+    bool is_held_back;   /* plan/plan.c: it shares its address with a Service that does not yield */
+    bool ignores_probes; /* likewise, with one that does not prefer serving Pods */
     const struct sharing *sharing; /* decide_sharing.h; NULL: the ordinary election applies */
     bool is_balanced;              /* decide_balance.h */
     const char *unbalanced;        /* why not, if the Service asks for it; otherwise NULL */
@@ -137,6 +139,13 @@ bool decide_has_datagrams(const struct service *s); /* a UDP or SCTP port */
  * MetalLB or an earlier release, their rule applies, because all speakers must elect the same node.
  */
 bool decide_yields(const struct decide_world *w, const struct decide_service *s);
+
+/*
+ * With policy Local, returns true if Layer 2 prefers serving Pods to those that are only published.
+ * A Pod that fails its probe may still work, and the probe may flap. So this requires that a move
+ * breaks no connection, even if the Service asks for an early yield.
+ */
+bool decide_prefers_serving(const struct decide_world *w, const struct decide_service *s);
 
 /* The first node to which the address belongs, or -1. */
 int decide_address_owner(const struct decide_world *w, struct ip address);
@@ -202,6 +211,17 @@ enum l2_rules decide_l2_rules(const struct decide_world *w);
  * verdicts would grow with Services times nodes. */
 enum { L2_NODES_LISTED = 100 };
 
+/* With policy Local, what the Pods of a node must offer, from the least to the most. An election
+ * asks for the most that a candidate has. */
+enum pod_grade {
+    PODS_ANY,     /* an endpoint counts */
+    PODS_TAKE,    /* terminating Pods yield to one of them (decide_yields) */
+    PODS_SERVE,   /* one serves; this grade and the next two need decide_prefers_serving */
+    PODS_HEALTHY, /* one serves, and does not terminate */
+    PODS_CLEAN,   /* in addition, kube-proxy uses no Pod there that does not serve */
+};
+enum { POD_GRADES = PODS_CLEAN + 1 };
+
 struct l2_verdict {
     enum l2_rules rules;
     const struct l2_attachment *const
@@ -223,7 +243,7 @@ struct l2_verdict {
     bool has_returning;   /* no live node is eligible: those that are returning count */
     bool has_unreachable; /* all eligible nodes in the network are unreachable, so they count */
     bool has_weak_links;  /* likewise, weak evidence against their links is ignored */
-    bool has_yielded;     /* only nodes with ready endpoints count (decide_yields) */
+    enum pod_grade grade; /* nodes below it have yielded, and are no candidates */
     int home;             /* the node where the address stays while it is eligible; -1: none */
 };
 

@@ -688,9 +688,9 @@ static void ask(struct bgp_question *q, const struct decide_world *w,
     q->serving = q->endpoints.nodes;
     if (s->sharing != NULL)
         q->endpoints.nodes = fittest_nodes(q, s->sharing, a);
-    if (!q->endpoints.any_ready || !decide_yields(w, s))
+    if (bitset_is_empty(&q->endpoints.graded[PODS_TAKE]))
         return;
-    q->endpoints.nodes = q->endpoints.takers;
+    q->endpoints.nodes = q->endpoints.graded[PODS_TAKE];
     if (!others_of(q, -1).any) /* no node with ready endpoints may announce */
         q->endpoints.nodes = q->serving;
 }

@@ -5,6 +5,8 @@
 #include "model/readiness.h"
 #include "model/service_parts.h"
 
+#include <string.h>
+
 bool decide_is_unready(const struct decide_node *n, const struct object *service)
 {
     uint32_t id =
@@ -26,9 +28,9 @@ static bool is_ending(const struct decide_world *w, const struct endpoint *e)
             (decide_is_active(w, FEATURE_ADAPTIVE_YIELD) || decide_l2_rules(w) == L2_RULES_PLAIN));
 }
 
-/* The nodes with a Pod that passes its probe. */
 struct serving {
-    struct bitset staying, ending;
+    struct bitset staying, ending; /* nodes with a Pod that passes its probe */
+    struct bitset failing;         /* nodes with a published Pod that does not */
 };
 
 static void sum_slice(struct endpoint_sum *sum, struct serving *serving,
@@ -58,15 +60,15 @@ static void sum_slice(struct endpoint_sum *sum, struct serving *serving,
             bitset_add(&serving->staying, (size_t)node);
         else if (endpoint_is_serving(e) && endpoint_is_terminating(e))
             bitset_add(&serving->ending, (size_t)node);
-        if (is_ending(w, e))
-            continue;
-        bitset_add(&sum->ready, (size_t)node);
-        sum->any_ready = true;
+        else if (!endpoint_is_serving(e))
+            bitset_add(&serving->failing, (size_t)node);
+        if (!is_ending(w, e))
+            bitset_add(&sum->ready, (size_t)node);
     }
 }
 
 /* With publishNotReadyAddresses, a ready endpoint need not serve. A Pod that still serves yields
- * only to one that serves too. */
+ * only to one that serves too. BGP and earlier releases have no higher grades for that. */
 static struct bitset takers_of(const struct endpoint_sum *sum, const struct serving *serving,
                                const struct decide_world *w)
 {
@@ -80,20 +82,48 @@ static struct bitset takers_of(const struct endpoint_sum *sum, const struct serv
     return sum->ready;
 }
 
+static void grade_by_probes(struct endpoint_sum *sum, const struct serving *serving,
+                            struct arena *a)
+{
+    const struct bitset *nodes = &sum->nodes;
+
+    sum->graded[PODS_SERVE] = bitset_new(a, nodes->size);
+    sum->graded[PODS_HEALTHY] = serving->staying;
+    sum->graded[PODS_CLEAN] = bitset_new(a, nodes->size);
+    for (size_t i = bitset_next(nodes, 0); i < nodes->size; i = bitset_next(nodes, i + 1)) {
+        if (bitset_has(&serving->staying, i) || bitset_has(&serving->ending, i))
+            bitset_add(&sum->graded[PODS_SERVE], i);
+        if (bitset_has(&serving->staying, i) && !bitset_has(&serving->failing, i))
+            bitset_add(&sum->graded[PODS_CLEAN], i);
+    }
+}
+
 void decide_endpoints(struct endpoint_sum *ret, const struct decide_world *w,
                       const struct decide_service *s, enum endpoint_need need, struct arena *a)
 {
     struct endpoint_sum sum = {.nodes = bitset_new(a, w->cfg->nodes.count),
                                .ready = bitset_new(a, w->cfg->nodes.count)};
     struct serving serving = {bitset_new(a, w->cfg->nodes.count),
+                              bitset_new(a, w->cfg->nodes.count),
                               bitset_new(a, w->cfg->nodes.count)};
 
     for (size_t i = 0; i < s->slices.count; i++) {
         sum.total += s->slices.items[i]->slice.endpoint_count;
         sum_slice(&sum, &serving, w, s, &s->slices.items[i]->slice, need);
     }
-    sum.takers = takers_of(&sum, &serving, w);
+    sum.graded[PODS_ANY] = sum.nodes;
+    if (!bitset_is_empty(&sum.ready) && decide_yields(w, s))
+        sum.graded[PODS_TAKE] = takers_of(&sum, &serving, w);
+    if (!bitset_is_empty(&serving.failing) && decide_prefers_serving(w, s))
+        grade_by_probes(&sum, &serving, a);
     *ret = sum;
+}
+
+const struct bitset *decide_best_nodes(const struct endpoint_sum *e, enum pod_grade limit)
+{
+    while (limit > PODS_ANY && bitset_is_empty(&e->graded[limit]))
+        limit--;
+    return &e->graded[limit];
 }
 
 void decide_share_endpoints(struct endpoint_sum *e, const struct decide_service *s)
@@ -101,6 +131,6 @@ void decide_share_endpoints(struct endpoint_sum *e, const struct decide_service 
     if (s->sharing == NULL)
         return;
     e->any = decide_is_local(s) ? !bitset_is_empty(&e->nodes) : e->any;
-    e->any_ready = false;
-    e->nodes = s->sharing->nodes;
+    memset(e->graded, 0, sizeof(e->graded));
+    e->nodes = e->graded[PODS_ANY] = s->sharing->nodes;
 }

@@ -9,10 +9,10 @@ struct endpoint_sum {
     size_t total; /* endpoints listed */
     bool any;     /* an endpoint counts, on whatever node */
     /* With policy Local only: */
-    struct bitset nodes;  /* nodes with an endpoint that counts */
-    struct bitset ready;  /* nodes with one that is ready and not terminating */
-    bool any_ready;       /* `ready` is not empty */
-    struct bitset takers; /* if so, those to which the others yield */
+    struct bitset nodes; /* nodes with an endpoint that counts */
+    struct bitset ready; /* nodes with one that is ready and not terminating */
+    /* The nodes of each grade. A grade that does not apply to the Service is empty. */
+    struct bitset graded[POD_GRADES];
 };
 
 /* As in MetalLB, BGP requires that an endpoint has an address; layer 2 does not. */
@@ -20,6 +20,8 @@ enum endpoint_need { ENDPOINT_ANY, ENDPOINT_WITH_ADDRESS };
 
 void decide_endpoints(struct endpoint_sum *ret, const struct decide_world *w,
                       const struct decide_service *s, enum endpoint_need need, struct arena *a);
+/* The nodes of the best grade that any node has, up to `limit`. */
+const struct bitset *decide_best_nodes(const struct endpoint_sum *e, enum pod_grade limit);
 /* On a shared IP, replaces the nodes of a Service with those of its group. No node then yields. */
 void decide_share_endpoints(struct endpoint_sum *e, const struct decide_service *s);
 
@@ -110,7 +112,7 @@ struct ip decide_foreign_address(const struct decide_world *w, const struct deci
  * announce them; -1: use the Service's own home. */
 void decide_l2_one(const struct decide_world *w, const struct decide_service *s, int home,
                    struct arena *a, struct l2_verdict *ret);
-/* The nodes for which decide_l2_fitness is L2_FIT; none if no node is eligible. */
+/* The nodes that are L2_FIT, even if they lack PODS_CLEAN; none if no node is eligible. */
 struct bitset decide_l2_fit_nodes(const struct decide_world *w, const struct decide_service *s,
                                   const struct l2_verdict *v, struct arena *a);
 /* Whether any advertisement of the verdict selects the node, and the node's total score. */

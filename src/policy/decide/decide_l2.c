@@ -38,7 +38,7 @@ static struct l2_verdict run_round(const struct l2_question *q, struct l2_verdic
 
 static const struct bitset *endpoint_nodes(const struct l2_question *q, const struct l2_verdict *v)
 {
-    return v->has_yielded ? &q->endpoints.takers : &q->endpoints.nodes;
+    return &q->endpoints.graded[v->grade];
 }
 
 /* Returns L2_OK for a candidate. The order of the tests decides only which reason is reported. */
@@ -144,21 +144,28 @@ static bool has_good_candidate(const struct l2_verdict *v)
     return has_candidate(v) && (v->candidates[0].is_near || v->rules != L2_RULES_REACH);
 }
 
-/* In a rolling update, a node whose Pods all terminate yields to those with ready Pods. It does not
- * yield if none of them may announce the IP, or if the IP would leave its subnet. */
+/* A node whose Pods terminate or do not serve yields to those with better Pods. It does not yield
+ * if none of them may announce the IP, or if the IP would leave its subnet. */
 static struct l2_verdict elect_by_endpoints(const struct l2_question *q, struct l2_verdict terms)
 {
-    struct l2_verdict ready = terms, all;
+    struct l2_verdict best = {0};
 
-    if (!q->endpoints.any_ready || !decide_yields(q->w, q->s))
-        return run_round(q, terms);
-    ready.has_yielded = true;
-    ready = run_round(q, ready);
-    if (has_good_candidate(&ready) ||
-        (has_candidate(&ready) && !decide_is_active(q->w, FEATURE_LAST_RESORT)))
-        return ready;
-    all = run_round(q, terms);
-    return has_candidate(&ready) && !has_good_candidate(&all) ? ready : all;
+    for (int grade = POD_GRADES - 1; grade >= PODS_ANY; grade--) {
+        struct l2_verdict v;
+
+        if (grade != PODS_ANY && bitset_is_empty(&q->endpoints.graded[grade]))
+            continue;
+        /* Earlier releases do not yield after they have dropped a family. */
+        if (grade == PODS_TAKE && terms.any_address)
+            continue;
+        terms.grade = (enum pod_grade)grade;
+        v = run_round(q, terms);
+        if (has_good_candidate(&v) ||
+            (has_candidate(&v) && !decide_is_active(q->w, FEATURE_LAST_RESORT)))
+            return v;
+        best = has_candidate(&best) ? best : v;
+    }
+    return best;
 }
 
 /* The winner of such a round is elected, but cannot announce yet. */
@@ -180,7 +187,7 @@ static struct l2_verdict elect_dropping_conditions(const struct l2_question *q,
     /* No node can announce both IPs of a dual-stack Service. One family is better than none. */
     if (!has_candidate(&v) && q->s->addr_count > 1) {
         terms.any_address = true;
-        v = run_round(q, terms);
+        v = elect_by_endpoints(q, terms);
     }
     if (has_candidate(&v) || v.counts[L2_NO_INTERFACE] == 0)
         return v;
@@ -530,13 +537,14 @@ static enum l2_fitness fitness_of(const struct l2_question *q, const struct l2_v
     struct l2_candidate c;
 
     lenient.has_returning = true;
-    lenient.has_yielded = lenient.awaits_interface = false;
+    lenient.awaits_interface = false;
+    lenient.grade = PODS_ANY;
     c = candidate_of(q, &lenient, node);
     if (c.reason != L2_OK && c.reason != L2_UNREACHABLE)
         return c.reason == L2_NO_LOCAL_ENDPOINT ? L2_WITHOUT_ENDPOINT : L2_BARRED;
     if (q->w->nodes[node].is_returning && !v->has_returning)
         return L2_RETURNING;
-    if (c.reason == L2_UNREACHABLE || (v->has_yielded && !bitset_has(&q->endpoints.takers, node)))
+    if (c.reason == L2_UNREACHABLE || (q->local && !bitset_has(endpoint_nodes(q, v), node)))
         return L2_LAST_RESORT;
     return l2_equally_fit(&c, &v->candidates[0]) ? L2_FIT : L2_LAST_RESORT;
 }
@@ -555,9 +563,12 @@ struct bitset decide_l2_fit_nodes(const struct decide_world *w, const struct dec
 {
     const struct l2_question q = question_of(w, s, v, a);
     struct bitset fit = bitset_new(a, w->cfg->nodes.count);
+    struct l2_verdict terms = *v;
 
+    /* In a large rollout, a few clean nodes would otherwise get all connections. */
+    terms.grade = v->grade == PODS_CLEAN ? PODS_HEALTHY : v->grade;
     for (size_t i = 0; v->eligible_count > 0 && i < fit.size; i++) {
-        if (fitness_of(&q, v, i) == L2_FIT)
+        if (fitness_of(&q, &terms, i) == L2_FIT)
             bitset_add(&fit, i);
     }
     return fit;

@@ -105,3 +105,14 @@ bool decide_yields(const struct decide_world *w, const struct decide_service *s)
     return decide_is_active(w, decide_is_active(w, FEATURE_ADAPTIVE_YIELD) ? FEATURE_FORWARDING
                                                                            : FEATURE_YIELD);
 }
+
+bool decide_prefers_serving(const struct decide_world *w, const struct decide_service *s)
+{
+    if (!decide_is_local(s) || s->ignores_probes || decide_has_datagrams(&s->service->service) ||
+        str_eq(label_find(&s->service->meta.annotations, ANNOTATION_YIELD), "late"))
+        return false;
+    /* An assumption changes MetalLB's result only for a Service that asks for unready Pods. */
+    if (w->assumes_forwarding)
+        return s->service->service.publish_not_ready_addresses;
+    return decide_is_active(w, FEATURE_SERVING_FIRST) && decide_is_active(w, FEATURE_FORWARDING);
+}

@@ -62,13 +62,6 @@ static void connect_members(struct member *all, size_t count, struct arena *a)
     }
 }
 
-/* The nodes that should get the Service's new connections. */
-static const struct bitset *takers_of(const struct decide_world *w, const struct decide_service *s,
-                                      const struct endpoint_sum *e)
-{
-    return e->any_ready && decide_yields(w, s) ? &e->takers : &e->nodes;
-}
-
 /* Each of the oldest Services outweighs all younger ones. The others count equally. */
 enum { RANKED_BY_AGE = 40 };
 
@@ -82,7 +75,8 @@ static void add_member(struct member *root, const struct decide_world *w,
     struct endpoint_sum e;
 
     decide_endpoints(&e, w, s, ENDPOINT_ANY, a);
-    takers = takers_of(w, s, &e);
+    /* A probe must not move the IP, because other Services on it may have UDP flows. */
+    takers = decide_best_nodes(&e, PODS_TAKE);
     for (size_t i = 0; i < w->cfg->nodes.count; i++) {
         if (is_local ? bitset_has(&e.nodes, i) : e.any)
             bitset_add(&root->group->nodes, i);
@@ -134,6 +128,17 @@ void decide_sharing(const struct decide_world *w, struct decide_service *service
 
 /* --- steering --- */
 
+/* The nodes that should get the Service's new connections. */
+static const struct bitset *takers_of(const struct decide_service *s, const struct endpoint_sum *e,
+                                      struct arena *a)
+{
+    size_t routed = 0;
+
+    if (s->pool != NULL)
+        (void)decide_bgp_covering(s, a, &routed);
+    return decide_best_nodes(e, routed > 0 ? PODS_TAKE : PODS_CLEAN);
+}
+
 struct decide_service decide_without_steering(const struct decide_service *s, struct arena *a)
 {
     struct decide_service plain = *s;
@@ -175,7 +180,7 @@ struct string_list decide_steering(const struct decide_world *w, const struct de
     if (s->sharing == NULL || !decide_is_local(s))
         return list;
     decide_endpoints(&e, w, s, ENDPOINT_ANY, a);
-    takers = takers_of(w, s, &e);
+    takers = takers_of(s, &e, a);
     if (bitset_has(takers, node))
         return list;
     if (!bitset_has(&e.nodes, node))
@@ -184,7 +189,7 @@ struct string_list decide_steering(const struct decide_world *w, const struct de
         all = array_grow(all, &cap, count + 1, sizeof(*all));
         all[count].name = w->cfg->nodes.items[i];
         all[count].penalty =
-            2U * !bitset_has(takers_of(w, s, &e), i) + (w->nodes[i].drain != NODE_DRAIN_NO);
+            2U * !bitset_has(takers_of(s, &e, a), i) + (w->nodes[i].drain != NODE_DRAIN_NO);
         decide_rank(all[count].rank, all[count].name, s->addrs[0]);
         count++;
     }
@@ -220,7 +225,7 @@ static int announcer_of(const struct decide_world *w, const struct decide_servic
         return (int)l2->candidates[0].node;
     decide_bgp(w, &plain, a, &v);
     decide_endpoints(&e, w, s, ENDPOINT_ANY, a);
-    takers = takers_of(w, s, &e);
+    takers = takers_of(s, &e, a);
     for (size_t i = 0; v.nodes != NULL && i < w->cfg->nodes.count; i++) {
         if (bitset_has(takers, i) || w->nodes[i].drain == NODE_DRAIN_FORCE)
             continue;

@@ -278,7 +278,10 @@ static const char *why_yielded(const struct decide_world *w, const struct decide
     decide_endpoints(&sum, w, s, ENDPOINT_ANY, a);
     if (!bitset_has(&sum.nodes, node))
         return NULL;
-    return bitset_has(&sum.ready, node) || !bitset_meets(&sum.takers, &sum.ready)
+    if (bitset_has(&sum.graded[PODS_HEALTHY], node))
+        return "some of its endpoints do not serve, and all those of another node do";
+    return bitset_has(&sum.ready, node) ||
+                   !bitset_meets(decide_best_nodes(&sum, PODS_CLEAN), &sum.ready)
                ? "its endpoints terminate or do not serve yet, and other nodes have serving ones"
                : "its endpoints terminate, and other nodes have ready ones";
 }

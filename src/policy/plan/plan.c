@@ -300,26 +300,47 @@ static void take_addresses(struct plan *p)
     }
 }
 
-/* A speaker keeps a shared address while any Service on it elects that speaker
- * (announce/handover.c). So the Services that yield early follow one that does not. */
-static void hold_back_sharers(struct plan *p)
+struct address_set {
+    struct ip *items; /* sorted */
+    size_t count;
+};
+
+/* The first addresses of the Local Services to which a rule of the election does not apply. */
+static struct address_set addresses_without(const struct plan *p,
+                                            bool (*rule)(const struct decide_world *,
+                                                         const struct decide_service *))
 {
-    struct ip *late = arena_calloc(p->arena, p->count, sizeof(*late));
-    size_t count = 0;
+    struct address_set set = {arena_calloc(p->arena, p->count, sizeof(*set.items)), 0};
 
     for (const struct decide_service *s = p->services; s < p->services + p->count; s++) {
-        if (s->addr_count > 0 && decide_is_local(s) && !decide_yields(&p->world, s))
-            late[count++] = s->addrs[0];
+        if (s->addr_count > 0 && decide_is_local(s) && !rule(&p->world, s))
+            set.items[set.count++] = s->addrs[0];
     }
-    if (count == 0)
-        return;
-    qsort(late, count, sizeof(*late), ip_cmp_ptr);
+    if (set.count > 1)
+        qsort(set.items, set.count, sizeof(*set.items), ip_cmp_ptr);
+    return set;
+}
+
+static bool has_address(struct address_set set, struct ip ip)
+{
+    return bsearch(&ip, set.items, set.count, sizeof(ip), ip_cmp_ptr) != NULL;
+}
+
+/* The Services on a shared address follow one that does not yield, or that does not prefer serving
+ * Pods. Speakers get that result in announce/handover.c. */
+static void hold_back_sharers(struct plan *p)
+{
+    const struct address_set late = addresses_without(p, decide_yields);
+    const struct address_set unprobed = addresses_without(p, decide_prefers_serving);
+
     for (size_t i = 0; i < p->count; i++) {
         struct decide_service s = p->services[i];
 
-        s.is_held_back = p->l2[i].has_yielded &&
-                         bsearch(s.addrs, late, count, sizeof(*late), ip_cmp_ptr) != NULL;
-        if (s.is_held_back)
+        if (p->l2[i].grade == PODS_ANY)
+            continue;
+        s.is_held_back = has_address(late, s.addrs[0]);
+        s.ignores_probes = p->l2[i].grade >= PODS_SERVE && has_address(unprobed, s.addrs[0]);
+        if (s.is_held_back || s.ignores_probes)
             decide_l2(&p->world, &s, p->arena, &p->l2[i]);
     }
 }
@@ -541,6 +562,8 @@ struct plan *plan_new(struct store *store, const struct plan_options *options,
     p->world = decide_world_from(store, p->cfg, options->namespace, p->arena);
     p->world.ignore_exclude_lb = options->ignore_exclude_lb;
     p->world.lists_all_nodes = options->lists_all_nodes;
+    p->world.assumes_forwarding = !p->is_cluster && !p->is_standalone && !options->is_standalone &&
+                                  decide_l2_rules(&p->world) == L2_RULES_PLAIN;
     if (options->node_known != NULL)
         add_known(p, options);
     else if (p->is_cluster)

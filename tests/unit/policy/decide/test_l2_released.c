@@ -141,8 +141,8 @@ static void describe(struct text *t, unsigned uses[FALLBACKS], struct fixture *f
     struct l2_verdict v;
 
     decide_l2(&f->world, s, f->arena, &v);
-    const bool flags[FALLBACKS] = {v.has_yielded,   v.any_address,     v.awaits_interface,
-                                   v.has_returning, v.has_unreachable, v.has_weak_links};
+    const bool flags[FALLBACKS] = {v.grade != PODS_ANY, v.any_address,     v.awaits_interface,
+                                   v.has_returning,     v.has_unreachable, v.has_weak_links};
 
     text_printf(t, " | %d %zu %d %d%d ", v.rules, v.eligible_count, v.home, v.no_endpoint,
                 v.shared_refused);
