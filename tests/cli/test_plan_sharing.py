@@ -69,3 +69,18 @@ def test_all_nodes_with_a_pod_announce_by_bgp(binary):
 def test_check_names_a_useless_annotation(binary, made, words):
     done = run(binary, "check", made)
     assert words in " ".join((done.stdout + done.stderr).split())
+
+
+@pytest.mark.parametrize("protocol", ["TCP", "UDP"])
+def test_a_probe_moves_a_shared_ip_only_if_all_ports_are_tcp(binary, protocol):
+    def owner(serving):
+        objects = []
+        for port, (name, each) in enumerate({"a": "TCP", "b": protocol}.items(), 1):
+            pods = endpoints(name, NODES)
+            for pod in pods["endpoints"]:
+                pod["conditions"] = {"ready": True, "serving": pod["nodeName"] == serving}
+            objects += [pods, service(name, annotations={"metallb.io/allow-shared-ip": "k"}, externalTrafficPolicy="Local",
+                                      publishNotReadyAddresses=True, selector={"app": "db"}, ports=[{"port": port, "protocol": each}])]
+        [found] = {s["layer2"][0]["node"] for s in planned(binary, *objects).values()}
+        return found
+    assert [owner(name) for name in NODES] == (list(NODES) if protocol == "TCP" else [owner(None)] * len(NODES))
