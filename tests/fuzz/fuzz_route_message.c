@@ -15,12 +15,20 @@ static void count(void *arg, struct ip gateway)
     (*gateways)++;
 }
 
+static void count_entry(void *arg, const struct route_entry *e)
+{
+    if (e->ifindex == 0)
+        abort();
+    ++*(size_t *)arg;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 {
-    size_t gateways = 0;
+    size_t gateways = 0, entries = 0;
 
     route_gateways_read(rd_from(bytes, len), count, &gateways);
-    if (8 * gateways > len)
+    route_entries_read(rd_from(bytes, len), count_entry, &entries);
+    if (8 * gateways > len || 8 * entries > len)
         abort();
     return 0;
 }

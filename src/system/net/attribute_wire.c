@@ -28,3 +28,10 @@ struct rd attribute_find(struct rd r, uint16_t type)
     }
     return rd_from("", 0);
 }
+
+struct ip attribute_ip(struct rd value)
+{
+    if (value.left == 4)
+        return ip_v4(rd_u32(&value));
+    return value.left == 16 ? ip_v6(value.pos) : (struct ip){0};
+}

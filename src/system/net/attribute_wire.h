@@ -2,6 +2,7 @@
 /* Reads the attributes of a netlink message. Pure. */
 #pragma once
 
+#include "base/ip.h"
 #include "base/wire.h"
 
 struct attribute {
@@ -13,3 +14,5 @@ struct attribute {
 bool attribute_next(struct rd *r, struct attribute *ret);
 /* The value of the first attribute of that type; without one, it is empty. */
 struct rd attribute_find(struct rd r, uint16_t type);
+/* IP_NONE unless the value has 4 or 16 bytes. */
+struct ip attribute_ip(struct rd value);

@@ -2,6 +2,7 @@
 #include "net/netlink_socket.h"
 
 #include "base/mem.h"
+#include "net/attribute_wire.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -19,6 +20,11 @@ struct mnl_socket *netlink_socket_free(struct mnl_socket *nl)
     if (nl != NULL)
         mnl_socket_close(nl);
     return NULL;
+}
+
+void netlink_socket_filter_dumps(struct mnl_socket *nl)
+{
+    (void)mnl_socket_setsockopt(nl, NETLINK_GET_STRICT_CHK, &(int){1}, sizeof(int));
 }
 
 struct rd netlink_payload(const struct nlmsghdr *message, size_t head_len)
@@ -99,10 +105,10 @@ int netlink_exchange(struct mnl_socket *nl, const struct netlink_writer *request
 
 struct ip netlink_ip(const struct nlattr *attr)
 {
-    const uint8_t *bytes = mnl_attr_get_payload(attr);
-    struct rd r = rd_from(bytes, mnl_attr_get_payload_len(attr));
+    return attribute_ip(rd_from(mnl_attr_get_payload(attr), mnl_attr_get_payload_len(attr)));
+}
 
-    if (r.left == 4)
-        return ip_v4(rd_u32(&r));
-    return r.left == 16 ? ip_v6(bytes) : (struct ip){0};
+uint8_t netlink_family(enum ip_family family)
+{
+    return family == IP_V4 ? AF_INET : AF_INET6;
 }

@@ -14,6 +14,8 @@ typedef void (*netlink_fn)(void *arg, const struct nlmsghdr *message);
 struct mnl_socket *netlink_socket_new(int bus);
 struct mnl_socket *netlink_socket_free(struct mnl_socket *nl); /* accepts and returns NULL */
 DEFINE_CLEANUP(struct mnl_socket, netlink_socket_free);
+/* Lets the kernel filter dumps by the fields of their requests. Linux before 4.20 does not. */
+void netlink_socket_filter_dumps(struct mnl_socket *nl);
 
 /*
  * Sends all messages of `request` at once, and calls `fn`, unless it is NULL, with each reply.
@@ -32,3 +34,4 @@ int netlink_receive(struct mnl_socket *nl, size_t max, netlink_fn fn, void *arg)
 struct rd netlink_payload(const struct nlmsghdr *message, size_t head_len);
 /* IP_NONE unless the attribute has 4 or 16 bytes. */
 struct ip netlink_ip(const struct nlattr *attr);
+uint8_t netlink_family(enum ip_family family); /* AF_INET or AF_INET6 */
