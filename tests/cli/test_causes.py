@@ -130,6 +130,23 @@ def test_a_gateway_that_a_node_cannot_use(cluster):
     cluster.expect("untested", "clients may be affected", f"L2Advertisement {name}: CAUSE")
 
 
+@pytest.mark.parametrize(("who", "fault", "state", "is_problem"), [
+    ("owner", "CAUSE, so node N cannot use 203.0.113.1", "degraded", True),
+    ("third", "CAUSE, so node N cannot use 203.0.113.1", "untested", True),
+    ("owner", "node N cannot use 203.0.113.1: CAUSE", "degraded", True),
+    ("third", "node N cannot use 203.0.113.1: CAUSE", "untested", False),
+    ("owner", "CAUSE, so the replies of node N may miss the gateway", "untested", False)])
+def test_status_shows_the_cause_of_a_gateway_fault(cluster, who, fault, state, is_problem):
+    made = l2_advertisement()
+    made["metadata"]["annotations"] = {"steellb.io/gateway": "203.0.113.1"}
+    cluster.api.put("l2advertisements", made)
+    cluster.report(cluster.prober, "accepted")
+    cluster.report(getattr(cluster, who), gatewayFaults=[f"{made['metadata']['name']}: {fault}; remedy"])
+    cluster.expect(state, "CAUSE")
+    assert sum("CAUSE" in problem for problem in cluster.ask("status", "-o", "json").json["problems"]) == is_problem
+    assert "CAUSE" in cluster.ask("status").out
+
+
 @pytest.mark.parametrize(("gateway", "seen", "faulty", "words"), [
     (None, "reply-on-other-link", None, "on another link than that of the pool"),
     (None, "reply-dropped", None, "ip route get CLIENT_IP"),
@@ -138,6 +155,8 @@ def test_a_gateway_that_a_node_cannot_use(cluster):
     ("203.0.113.1", "reply-on-other-link", None, "the gateway 203.0.113.1 is not on the link"),
     ("203.0.113.1", "reply-dropped", None, "ip neigh show 203.0.113.1"),
     ("203.0.113.1", "reply-lost", None, "for the gateway 203.0.113.1"),
+    ("203.0.113.1", "client-dropped", None, "reverse path check"),
+    (None, "client-dropped", None, "does not forward those of"),
     ("203.0.113.1", "reverse-path", None, "rp_filter is 1"),
     ("203.0.113.1", "reverse-path", ("owner", "203.0.113.1"), "203.0.113.1: CAUSE"),
     ("203.0.113.1", "reply-dropped", ("third", "203.0.113.1"), "ip neigh show"),

@@ -12,6 +12,7 @@
 #include "diagnose/plan_peers.h"
 #include "model/node_drain.h"
 #include "plan/plan_external.h"
+#include "plan/plan_gateways.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -505,6 +506,8 @@ static const struct problem *root_of(const struct cluster_status *s, const struc
     }
     if (h->problem->code == PROBLEM_STALE_ROUTE)
         return h->problem;
+    if (h->problem->code == PROBLEM_GATEWAY_UNUSABLE)
+        return h->problem;
     if (h->cause == CAUSE_GOSSIP)
         return problem_of(s, "gossip");
     if (e->defect != NULL || e->partial_defect != NULL || e->failing != NULL ||
@@ -559,7 +562,8 @@ static const char *remark_on(const struct plan_steps *h, struct arena *a)
                    ? arena_printf(a, "probes fail, and %s", gist_of(e->shared->brief, a))
                    : UNANSWERED;
     if (e->doubt != NULL && e->doubt != e->shared)
-        return gist_of(e->doubt->brief, a);
+        return e->doubt->code == PROBLEM_GATEWAY_UNUSABLE ? e->doubt->args[2]
+                                                          : gist_of(e->doubt->brief, a);
     if (h->is_unreported)
         return "it answers, but no speaker reports it";
     if (e->ignored != NULL)
@@ -602,6 +606,25 @@ static void check_services(struct cluster_status *s, const struct plan *p,
             add_affected(s, service, root_of(s, p, &h, config_problem), h.problem);
         else if ((remark = remark_on(&h, h.arena)) != NULL)
             note_add(s, service->verdict, arena_printf(s->arena, "%s: %s", service->name, remark));
+    }
+}
+
+/* A node that announces nothing now needs its gateway after a failover. */
+static void check_gateways(struct cluster_status *s, const struct plan *p)
+{
+    const struct object_list all = store_list(p->store, OBJ_L2_ADVERTISEMENT);
+
+    for (size_t i = 0; i < all.count; i++) {
+        const struct problem *found = plan_gateway_failure(p, all.items[i]->meta.name, s->arena);
+
+        for (size_t k = 0; found != NULL && k < s->cause_count; k++) {
+            const struct problem *known = s->causes[k]->problem;
+
+            if (known->code == found->code && str_eq(known->args[1], found->args[1]))
+                found = NULL;
+        }
+        if (found != NULL)
+            problem_add(s, found);
     }
 }
 
@@ -714,6 +737,7 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
         check_services(s, p, s->cause_count > before ? s->causes[before]->problem : NULL);
     else
         note_unanswered(s, p);
+    check_gateways(s, p);
     if (problem_of(s, "gossip") == NULL)
         check_owners(s, p);
     external_each(p, add_external, s);

@@ -819,8 +819,10 @@ static void explain_setup(struct plan_steps *h, const struct view *v)
     const struct problem *gateway = plan_gateway_problem(v, h->arena);
     const struct detour detour = setup_detour(v);
 
+    e->gateway = plan_gateway_defect(v, h->arena);
     if (gateway != NULL)
-        e->doubt = plan_step_problem(h, "network", MARK_ATTENTION, gateway);
+        e->doubt = plan_step_problem(h, "network",
+                                     e->gateway != NULL ? MARK_BROKEN : MARK_ATTENTION, gateway);
     if (detour.to >= 0 && v->plan->world.nodes[detour.to].liveness != NODE_ALIVE)
         e->doubt = PROBLEM(h->arena, STEERED_TO_DEAD_NODE, v->nodes[detour.to]);
     e->outside = setup_outside(v, h->arena);

@@ -388,6 +388,8 @@ static struct service_verdict announced(const struct evidence *e, const struct w
         return stated(e, SERVICE_DEGRADED, " is degraded", e->partial_defect, a);
     if (is_unreachable(e, unreached))
         return unreachable(e, unreached, a);
+    if (e->gateway != NULL)
+        return stated(e, SERVICE_DEGRADED, " is degraded", e->gateway, a);
     return unharmed(
         e,
         worst != NULL

@@ -56,6 +56,7 @@ struct evidence {
     bool needs_ports;                     /* then nothing can be served */
     const struct problem *defect;         /* why all connections to some port must fail */
     const struct problem *partial_defect; /* why some connections must fail */
+    const struct problem *gateway;        /* why routed clients fail, which no probe shows */
     const struct problem *doubt;          /* why clients may fail although a probe succeeds */
     struct suspect *suspects;             /* the most likely one first */
     const struct problem *shared;         /* one of them that also affects other Services */

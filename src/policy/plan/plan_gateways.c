@@ -3,15 +3,25 @@
 
 #include <string.h>
 
+/* Such a fault begins with its cause, and concerns a node that has the link (pool_gateways.c). */
+static bool is_failure(const char *fault)
+{
+    return strstr(fault, ", so node ") != NULL;
+}
+
 static const struct problem *problem_of(const char *advertisement, const char *fault,
                                         struct arena *a)
 {
-    const char *end = strrchr(fault, ';');
+    const char *end = strrchr(fault, ';'), *cause;
 
     if (end == NULL || end[1] != ' ')
         return NULL;
+    cause = arena_strndup(a, fault, (size_t)(end - fault));
     return PROBLEM(a, GATEWAY_UNUSABLE, advertisement,
-                   arena_strndup(a, fault, (size_t)(end - fault)), end + 2);
+                   is_failure(fault)
+                       ? arena_printf(a, "%s of L2Advertisement %s", cause, advertisement)
+                       : arena_printf(a, "L2Advertisement %s: %s", advertisement, cause),
+                   end + 2);
 }
 
 static const struct problem *reported(const struct node_report *r, const char *advertisement,
@@ -50,6 +60,18 @@ const struct problem *plan_gateway_problem(const struct view *v, struct arena *a
     return found;
 }
 
+const struct problem *plan_gateway_failure(const struct plan *p, const char *advertisement,
+                                           struct arena *a)
+{
+    for (size_t i = 0; i < p->reports.whole_count; i++) {
+        const struct problem *found = reported(&p->reports.items[i], advertisement, a);
+
+        if (found != NULL && is_failure(found->text))
+            return found;
+    }
+    return NULL;
+}
+
 /* --- the cause of a failed test --- */
 
 /* What the L2Advertisements that select a node say about the replies from one IP. */
@@ -72,7 +94,10 @@ static const struct problem *fault_of_node(const struct view *v, const struct se
         if (str_eq(all->items[i].node, node))
             p = reported(&all->items[i], s->used->names.items[0], a);
     }
-    return p != NULL && strstr(p->text, arena_printf(a, " %s: ", s->gateway)) != NULL ? p : NULL;
+    return p != NULL && strstr(p->text, arena_printf(a, " %s%c", s->gateway,
+                                                     is_failure(p->text) ? ' ' : ':')) != NULL
+               ? p
+               : NULL;
 }
 
 static struct setting setting_of(const struct view *v, struct ip ip, const char *node,
@@ -104,6 +129,17 @@ static struct setting setting_of(const struct view *v, struct ip ip, const char 
     return s;
 }
 
+const struct problem *plan_gateway_defect(const struct view *v, struct arena *a)
+{
+    const struct problem *found = NULL;
+
+    if (!v->plan->is_cluster || v->l2 == NULL || v->owner == NULL)
+        return NULL;
+    for (size_t i = 0; i < v->decided->addr_count && found == NULL; i++)
+        found = setting_of(v, v->decided->addrs[i], v->owner, a).fault;
+    return found;
+}
+
 static const struct problem *lacks_family(const struct setting *s, struct ip ip, const char *node,
                                           struct arena *a)
 {
@@ -115,16 +151,22 @@ const struct problem *plan_gateway_cause(const struct plan *p, size_t service, s
                                          const struct problem *seen, struct arena *a)
 {
     const bool is_astray = seen->code == PROBLEM_REPLY_ON_OTHER_LINK;
+    const bool is_of_requests = seen->code == PROBLEM_REVERSE_PATH ||
+                                seen->code == PROBLEM_NO_ROUTE_BACK ||
+                                seen->code == PROBLEM_CLIENT_DROPPED;
     const char *node = seen->args[1], *name;
     struct setting s;
     struct view v;
 
     if (!is_astray && seen->code != PROBLEM_REPLY_DROPPED && seen->code != PROBLEM_REPLY_LOST &&
-        seen->code != PROBLEM_REVERSE_PATH)
+        !is_of_requests)
         return NULL;
     v = view_of(p, service, a);
     s = v.l2 != NULL ? setting_of(&v, ip, node, a) : (struct setting){0};
-    if (s.fault != NULL || seen->code == PROBLEM_REVERSE_PATH)
+    if (s.fault == NULL && s.used != NULL && seen->code == PROBLEM_CLIENT_DROPPED)
+        return PROBLEM(a, GATEWAY_CLIENT_DROPPED, node, seen->args[2], seen->args[3],
+                       ip.family == IP_V6 ? "IPv6_rpfilter in firewalld, " : "");
+    if (s.fault != NULL || is_of_requests)
         return s.fault;
     if (s.used == NULL)
         return is_astray && s.other != NULL ? lacks_family(&s, ip, node, a) : NULL;

@@ -8,6 +8,12 @@
 /* From the objects, or else from a report: that of the announcing node comes first. Or NULL. */
 const struct problem *plan_gateway_problem(const struct view *v, struct arena *a);
 
+/* Why the announcing node of a cluster has no working gateway for an IP of the Service, or NULL. */
+const struct problem *plan_gateway_defect(const struct view *v, struct arena *a);
+/* Why the gateway fails on any node that has its link, or NULL. */
+const struct problem *plan_gateway_failure(const struct plan *p, const char *advertisement,
+                                           struct arena *a);
+
 /* A hop test does not know the annotation. Returns a closer cause than the one that it has `seen`,
  * or NULL. The plan needs a valid configuration. */
 const struct problem *plan_gateway_cause(const struct plan *p, size_t service, struct ip ip,
