@@ -10,11 +10,12 @@ import pytest
 
 from lab import lan, netns
 from lab.bgp import bgp_peer
+from lab.earlier import program_of
 from lab.folder import NAMESPACE, PATIENCE, l2_advertisement, pool
 from lab.forwarding import VIPS, broken
 from lab.netns import InNamespace, until
 from lab.saved_rules import own_tables, tables_after_boot
-from lab.second_link import FAR, SecondLink, annotated, unheard
+from lab.second_link import DESK, FAR, SecondLink, annotated, unheard
 
 NETWORKD = "/lib/systemd/systemd-networkd"
 
@@ -183,11 +184,47 @@ def test_a_new_speaker_waits_for_its_sessions_before_it_changes_a_route(site):
     assert "198.18.0.77" not in site.ip("oak", "route show table 17900") or time.monotonic() - began > 15
 
 
+@pytest.mark.parametrize("src_valid_mark", [0, 1])
+def test_an_upgrade_and_a_rollback(site, src_valid_mark):
+    earlier = str(program_of("1a29b0bf"))
+    site.net.run("oak", "sysctl", "-qw", f"net.ipv4.conf.all.src_valid_mark={src_valid_mark}")
+    site.use_gateways()
+    site.start(program=earlier)
+    until_served(site)
+    rules = sorted(site.rules("oak").splitlines())
+    connections = site.open_from(FAR, "oak", 1) + site.open_from(DESK, "oak", 1) + site.open_through("oak", 1)
+    for program in None, earlier:
+        site.stop("oak", deletes_pod=True)
+        site.start(program=program)
+
+        def has_taken_over():
+            chains = site.net.run("oak", "nft", "list", "chains")
+            assert (unheard(connections), broken(connections)) == (0, 0)
+            return chains.count("forwarded_replies") == (0 if program else 2)
+        until(has_taken_over, PATIENCE, "the new tables")
+        until_served(site)
+    until(lambda: sorted(site.rules("oak").splitlines()) == rules, PATIENCE, "the rules of the earlier release")
+    assert not [e for e in site.api.posted_events if e["reason"] == "gatewayUnusable"]
+
+
 def test_a_link_local_gateway(site):
     lan.address(site.net, "client", "eth0", "fe80::1/64")
     site.use_gateways("fe80::1")
     site.start()
     until(lambda: site.serves_far() == [False, True], PATIENCE, "replies through the gateway")
+
+
+@pytest.mark.parametrize(("gateway", "length"), [("198.18.0.77", 15), ("2001:db8::77", 64)])
+def test_a_gateway_that_is_missing_comes_and_dies(site, gateway, length):
+    """No client sends anything. The kernel's trust in a neighbor is shortened from 30 s."""
+    site.net.run("oak", "sysctl", "-qw", *(f"net.ipv{v}.neigh.eth0.base_reachable_time_ms=5000" for v in (4, 6)))
+    site.use_gateways(gateway)
+    site.start()
+    until_event(site, "gatewayUnusable", "the gateway does not answer on eth0", gateway)
+    lan.address(site.net, "client", "eth0", f"{gateway}/{length}")
+    until(lambda: "does not answer" not in str(site.whole_status("oak")), PATIENCE, "the end of the warning")
+    site.ip("client", f"addr del {gateway}/{length} dev eth0")
+    until(lambda: "does not answer" in str(site.whole_status("oak")), 2 * PATIENCE, "the warning", 0.5)
 
 
 def test_faults(site):

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "requests/return_wish.h"
 
+#include "base/hash.h"
+
 bool return_wish_is_empty(const struct return_wish *w)
 {
     for (size_t f = 0; f < RETURN_FAMILIES; f++) {
@@ -10,6 +12,15 @@ bool return_wish_is_empty(const struct return_wish *w)
         }
     }
     return true;
+}
+
+uint64_t return_way_hash(const struct return_way *way)
+{
+    uint64_t hash = hash_bytes(HASH_START, (const uint8_t *)&way->ifindex, sizeof(way->ifindex));
+
+    for (size_t i = 0; i < way->used_count; i++)
+        hash = hash_bytes(hash, ip_key(way->routers[i]).bytes, IP_KEY_LEN);
+    return hash + way->is_gateway;
 }
 
 uint32_t return_connection_mark(size_t place)

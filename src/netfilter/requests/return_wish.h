@@ -37,6 +37,7 @@ static inline size_t return_family_index(enum ip_family family)
 }
 
 bool return_wish_is_empty(const struct return_wish *w);
+uint64_t return_way_hash(const struct return_way *way); /* of what its route depends on */
 
 uint32_t return_connection_mark(size_t place);
 /* The mark of the replies is that of their connection, with one more bit for a gateway. */

@@ -476,6 +476,14 @@ void return_reply_write(struct wr *w, const struct return_state *s)
 {
     wr_u32(w, (uint32_t)s->error);
     wr_u8(w, s->is_mark_used);
+    for (size_t f = 0; f < RETURN_FAMILIES; f++) {
+        for (size_t i = 0; i < RETURN_WAYS_MAX; i++) {
+            wr_u64(w, s->ways[f][i].hash);
+            wr_u32(w, (uint32_t)s->ways[f][i].error);
+            wr_u8(w, s->ways[f][i].is_silent);
+            wr_u8(w, s->ways[f][i].needs_probe);
+        }
+    }
 }
 
 struct return_state return_reply_read(struct rd r)
@@ -484,6 +492,14 @@ struct return_state return_reply_read(struct rd r)
 
     s.error = (int32_t)rd_u32(&r);
     s.is_mark_used = read_bool(&r);
+    for (size_t f = 0; f < RETURN_FAMILIES; f++) {
+        for (size_t i = 0; i < RETURN_WAYS_MAX; i++) {
+            s.ways[f][i].hash = rd_u64(&r);
+            s.ways[f][i].error = (int32_t)rd_u32(&r);
+            s.ways[f][i].is_silent = read_bool(&r);
+            s.ways[f][i].needs_probe = read_bool(&r);
+        }
+    }
     return s;
 }
 

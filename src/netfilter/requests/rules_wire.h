@@ -150,8 +150,16 @@ struct dnat_request {
 void dnat_request_write(struct wr *w, const struct dnat_request *q);
 NODISCARD bool dnat_request_read(struct dnat_request *ret, struct rd r, struct arena *a);
 
+struct return_way_state {
+    uint64_t hash;    /* return_way_hash */
+    int error;        /* -errno, once its routes have failed for some seconds */
+    bool is_silent;   /* the gateway has not answered for that long */
+    bool needs_probe; /* the kernel is asking the gateway from an IP of another subnet */
+};
+
 struct return_state {
-    int error; /* -errno, unless it is transient. -EBUSY: another installation has the rules */
+    struct return_way_state ways[RETURN_FAMILIES][RETURN_WAYS_MAX];
+    int error;         /* -errno, for all ways. -EBUSY: another installation has the rules */
     bool is_mark_used; /* by an ip rule of another program */
 };
 

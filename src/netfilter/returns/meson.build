@@ -1,7 +1,9 @@
 lib_returns = static_library('returns',
   files(
+    'return_copies.c',
     'return_link.c',
     'return_marks.c',
+    'return_neighbor.c',
     'return_policy.c',
     'return_routes.c',
     'return_table.c',

@@ -17,6 +17,11 @@ struct return_link {
     size_t subnet_count;
     uint8_t macs[RETURN_MACS_MAX][MAC_LEN]; /* of the routers that the kernel has resolved */
     size_t mac_count;
+    /* Only for a gateway: */
+    struct prefix direct[RETURN_SUBNETS_MAX]; /* see return_copies.h */
+    size_t direct_count;
+    bool is_near;      /* it is in one of the subnets, or has a link-local IPv6 address */
+    bool checks_marks; /* see src_valid_mark in return_path.h */
 };
 
 /* `nl` is a NETLINK_ROUTE socket. A gateway needs no MAC address. */

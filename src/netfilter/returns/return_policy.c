@@ -6,29 +6,24 @@
 #include <errno.h>
 #include <linux/fib_rules.h>
 #include <linux/rtnetlink.h>
-#include <sys/socket.h>
+#include <string.h>
 
 enum {
     /* After the VRF rule (1000), and before the priorities that `ip rule` assigns. */
     SUBNET_PRIORITY = 1789,
     MAIN_PRIORITY,
     WAY_PRIORITY,
-    RULES_MAX = RETURN_WAYS_MAX * (RETURN_SUBNETS_MAX + 2),
+    RULES_MAX = RETURN_WAYS_MAX * (RETURN_SUBNETS_MAX + 3),
     /* systemd-networkd deletes the routes and rules of other programs, except those with this. */
     PROTOCOL = RTPROT_KERNEL,
 };
 
-static uint8_t protocol_family(enum ip_family family)
-{
-    return family == IP_V4 ? AF_INET : AF_INET6;
-}
-
 /* --- routes --- */
 
 static void begin_route(struct netlink_writer *w, uint16_t type, uint16_t flags, size_t place,
-                        enum ip_family family)
+                        struct prefix to)
 {
-    struct rtmsg route = {.rtm_family = protocol_family(family)};
+    struct rtmsg route = {.rtm_family = netlink_family(to.addr.family), .rtm_dst_len = to.len};
 
     if (type == RTM_NEWROUTE) {
         route.rtm_protocol = PROTOCOL;
@@ -38,18 +33,21 @@ static void begin_route(struct netlink_writer *w, uint16_t type, uint16_t flags,
     }
     netlink_begin(w, type, flags, &route, sizeof(route));
     netlink_put_u32(w, RTA_TABLE, RETURN_TABLE + (uint32_t)place);
+    if (to.len > 0)
+        netlink_put_ip(w, RTA_DST, to.addr);
 }
 
-/* An IPv4 route can have an IPv6 router, in RTA_VIA: struct rtvia, with the family in front. */
+/* An IPv4 route can have an IPv6 router, in RTA_VIA: struct rtvia, with the family in front.
+ * RTNH_F_ONLINK spares the router a route in the main table. */
 static void put_router(struct netlink_writer *w, uint32_t ifindex, struct ip router,
                        enum ip_family family)
 {
-    const struct rtnexthop head = {.rtnh_ifindex = (int)ifindex};
+    const struct rtnexthop head = {.rtnh_flags = RTNH_F_ONLINK, .rtnh_ifindex = (int)ifindex};
     const size_t hop = netlink_open_head(w, &head, sizeof(head));
     struct {
         uint16_t family;
         uint8_t bytes[16];
-    } via = {.family = protocol_family(router.family)};
+    } via = {.family = netlink_family(router.family)};
     size_t len = netlink_write_ip(via.bytes, router);
 
     if (router.family == family)
@@ -67,7 +65,7 @@ int return_route_put(struct mnl_socket *nl, const struct return_way *way, size_t
     int r;
 
     begin_route(&w, RTM_NEWROUTE, NLM_F_CREATE | (replaces ? NLM_F_REPLACE : NLM_F_EXCL), place,
-                family);
+                (struct prefix){.addr.family = family});
     routers = netlink_open(&w, RTA_MULTIPATH);
     for (size_t i = 0; i < way->used_count; i++)
         put_router(&w, way->ifindex, way->routers[i], family);
@@ -76,23 +74,42 @@ int return_route_put(struct mnl_socket *nl, const struct return_way *way, size_t
     return r == -EEXIST ? 0 : r;
 }
 
-void return_route_remove(struct mnl_socket *nl, size_t place, enum ip_family family)
+int return_route_copy(struct mnl_socket *nl, const struct route_entry *e, size_t place)
 {
     CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
 
-    begin_route(&w, RTM_DELROUTE, 0, place, family);
-    (void)netlink_exchange(nl, &w, NULL, NULL); /* it may be missing */
+    begin_route(&w, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, place, e->to);
+    if (e->router.family == IP_NONE) {
+        netlink_put_u32(&w, RTA_OIF, e->ifindex);
+    } else {
+        const size_t routers = netlink_open(&w, RTA_MULTIPATH);
+
+        put_router(&w, e->ifindex, e->router, e->to.addr.family);
+        netlink_close(&w, routers);
+    }
+    return netlink_exchange(nl, &w, NULL, NULL);
+}
+
+int return_route_remove(struct mnl_socket *nl, size_t place, struct prefix to)
+{
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+    int r;
+
+    begin_route(&w, RTM_DELROUTE, 0, place, to);
+    r = netlink_exchange(nl, &w, NULL, NULL);
+    return r == -ESRCH ? 0 : r;
 }
 
 /* --- rules --- */
 
 struct rule {
     uint32_t priority, mark, mask, table;
-    struct prefix to; /* the length is 0 for any destination */
+    struct prefix to;            /* the length is 0 for any destination */
+    char from_link[IF_NAMESIZE]; /* empty for any */
 };
 
 struct rule_list {
-    struct rule items[2 * RULES_MAX];
+    struct rule items[RULES_MAX + RULES_MAX / 2]; /* with room for outdated ones */
     size_t count;
     enum ip_family family;
     bool is_mark_used;
@@ -102,7 +119,8 @@ static bool has_rule(const struct rule_list *l, const struct rule *r)
 {
     for (const struct rule *e = l->items; e < l->items + l->count; e++) {
         if (e->priority == r->priority && e->mark == r->mark && e->mask == r->mask &&
-            e->table == r->table && prefix_eq(e->to, r->to))
+            e->table == r->table && prefix_eq(e->to, r->to) &&
+            strcmp(e->from_link, r->from_link) == 0)
             return true;
     }
     return false;
@@ -111,9 +129,8 @@ static bool has_rule(const struct rule_list *l, const struct rule *r)
 static int change_rule(struct mnl_socket *nl, uint16_t type, const struct rule *r)
 {
     CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
-    const struct fib_rule_hdr head = {.family = protocol_family(r->to.addr.family),
-                                      .dst_len = r->to.len,
-                                      .action = FR_ACT_TO_TBL};
+    const struct fib_rule_hdr head = {
+        .family = netlink_family(r->to.addr.family), .dst_len = r->to.len, .action = FR_ACT_TO_TBL};
 
     netlink_begin(&w, type, type == RTM_NEWRULE ? NLM_F_CREATE | NLM_F_EXCL : 0, &head,
                   sizeof(head));
@@ -125,25 +142,41 @@ static int change_rule(struct mnl_socket *nl, uint16_t type, const struct rule *
         netlink_put_u32(&w, FRA_SUPPRESS_PREFIXLEN, 0);
     if (r->to.len > 0)
         netlink_put_ip(&w, FRA_DST, r->to.addr);
+    if (r->from_link[0] != '\0')
+        netlink_put(&w, FRA_IIFNAME, r->from_link, strlen(r->from_link) + 1);
     if (type == RTM_NEWRULE)
         netlink_put(&w, FRA_PROTOCOL, &(uint8_t){PROTOCOL}, 1);
     return netlink_exchange(nl, &w, NULL, NULL);
+}
+
+static struct rule *add_rule(struct rule_list *l, uint32_t priority, uint32_t mark, uint32_t table)
+{
+    l->items[l->count] =
+        (struct rule){priority, mark, mark | RETURN_MARKS, table, {.addr.family = l->family}, ""};
+    return &l->items[l->count++];
 }
 
 /* The exceptions come first, so that no reply takes a wrong way while the rules are added. */
 static void add_rules(struct rule_list *l, const struct return_way *way,
                       const struct return_link *link, size_t place)
 {
-    const uint32_t mark = return_packet_mark(place, way->is_gateway), mask = mark | RETURN_MARKS;
+    const uint32_t mark = return_packet_mark(place, way->is_gateway);
     const uint32_t table = RETURN_TABLE + (uint32_t)place;
-    const struct prefix any = {.addr.family = l->family};
 
-    for (size_t i = 0; i < link->subnet_count; i++)
-        l->items[l->count++] = (struct rule){
-            SUBNET_PRIORITY, mark, mask, way->is_gateway ? RT_TABLE_MAIN : table, link->subnets[i]};
+    for (size_t i = 0; i < link->direct_count; i++)
+        add_rule(l, SUBNET_PRIORITY, mark, RT_TABLE_MAIN)->to = link->direct[i];
+    for (size_t i = 0; !way->is_gateway && i < link->subnet_count; i++)
+        add_rule(l, SUBNET_PRIORITY, mark, table)->to = link->subnets[i];
     if (!way->is_gateway)
-        l->items[l->count++] = (struct rule){MAIN_PRIORITY, mark, mask, RT_TABLE_MAIN, any};
-    l->items[l->count++] = (struct rule){WAY_PRIORITY, mark, mask, table, any};
+        add_rule(l, MAIN_PRIORITY, mark, RT_TABLE_MAIN);
+    if (link->checks_marks) {
+        const uint32_t from_link = return_packet_mark(place, false);
+
+        memcpy(add_rule(l, WAY_PRIORITY, from_link, table)->from_link, link->name, IF_NAMESIZE);
+        memcpy(add_rule(l, SUBNET_PRIORITY, mark, RT_TABLE_MAIN)->from_link, link->name,
+               IF_NAMESIZE);
+    }
+    add_rule(l, WAY_PRIORITY, mark, table);
 }
 
 static bool is_ours(const struct rule *r)
@@ -170,6 +203,8 @@ static int read_rule_attr(const struct nlattr *attr, void *arg)
 
     if (type == FRA_DST)
         r->to.addr = netlink_ip(attr);
+    if (type == FRA_IIFNAME && mnl_attr_get_payload_len(attr) <= IF_NAMESIZE)
+        memcpy(r->from_link, mnl_attr_get_payload(attr), mnl_attr_get_payload_len(attr));
     if (number != NULL && mnl_attr_validate(attr, MNL_TYPE_U32) >= 0)
         *number = mnl_attr_get_u32(attr);
     return MNL_CB_OK;
@@ -182,7 +217,7 @@ static void read_rule(void *arg, const struct nlmsghdr *nlh)
     struct rule r = {.mask = UINT32_MAX, .to.addr.family = l->family};
 
     if (mnl_nlmsg_get_payload_len(nlh) < sizeof(*head) ||
-        head->family != protocol_family(l->family))
+        head->family != netlink_family(l->family) || (head->flags & FIB_RULE_INVERT) != 0)
         return;
     r.to.len = head->dst_len;
     (void)mnl_attr_parse(nlh, sizeof(*head), read_rule_attr, &r); /* it never stops */
@@ -197,9 +232,9 @@ int return_rules_put(struct mnl_socket *nl, const struct return_way ways[RETURN_
                      bool *is_mark_used)
 {
     CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
-    const struct fib_rule_hdr head = {.family = protocol_family(family)};
+    const struct fib_rule_hdr head = {.family = netlink_family(family)};
     struct rule_list wanted = {.family = family}, found = {.family = family};
-    int r;
+    int r, removal = 0;
 
     for (size_t i = 0; i < RETURN_WAYS_MAX; i++) {
         if (ways[i].ifindex != 0)
@@ -209,12 +244,14 @@ int return_rules_put(struct mnl_socket *nl, const struct return_way ways[RETURN_
     r = netlink_exchange(nl, &w, read_rule, &found);
     *is_mark_used |= found.is_mark_used && wanted.count > 0;
     for (size_t i = 0; i < found.count; i++) {
-        if (!has_rule(&wanted, &found.items[i]))
-            (void)change_rule(nl, RTM_DELRULE, &found.items[i]); /* the next call tries again */
+        const int e =
+            has_rule(&wanted, &found.items[i]) ? 0 : change_rule(nl, RTM_DELRULE, &found.items[i]);
+
+        removal = e < 0 && e != -ENOENT ? e : removal;
     }
     for (size_t i = 0; i < wanted.count && (r == 0 || r == -EEXIST); i++) {
         if (!has_rule(&found, &wanted.items[i]))
             r = change_rule(nl, RTM_NEWRULE, &wanted.items[i]);
     }
-    return r == -EEXIST ? 0 : r;
+    return r == 0 || r == -EEXIST ? removal : r;
 }

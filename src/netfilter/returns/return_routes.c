@@ -5,6 +5,8 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "net/netlink_socket.h"
+#include "returns/return_copies.h"
+#include "returns/return_neighbor.h"
 #include "returns/return_policy.h"
 #include "returns/return_table.h"
 
@@ -12,10 +14,19 @@
 #include <stdlib.h>
 
 #define RENEW_NS (30 * NS_PER_SEC)
+/* An interface may be coming up. The kernel also takes this long to give up on a neighbor. */
+#define PATIENCE_NS (8 * NS_PER_SEC)
+
+struct written_way {
+    uint64_t hash;         /* of the way that the other fields are about */
+    bool is_current;       /* its route is written, or removed if the way is unused */
+    struct mono report_at; /* if it does not work until then */
+    struct mono probe_at;
+};
 
 /* What this process has written for one family. A hash of 0 means nothing. */
 struct written {
-    uint64_t routes[RETURN_WAYS_MAX];
+    struct written_way ways[RETURN_WAYS_MAX];
     uint64_t table, rules; /* return_table_hash, and what the kernel has made of it */
     struct mono renew_at;
 };
@@ -27,41 +38,54 @@ struct return_routes {
     struct written written[RETURN_FAMILIES];
 };
 
-/* A router that is not reachable yet, as when an interface has just come up, has no session either.
- * The route is added after the next change of the interface. */
-static bool is_passing(int error)
+static void note(int *first, int error)
 {
-    return error == -EHOSTUNREACH || error == -ENETUNREACH || error == -ENETDOWN ||
-           error == -ENODEV;
+    if (*first == 0)
+        *first = error;
 }
 
-static void note(struct return_state *state, int error)
+/* Outside the node's subnets, only an answer shows that the gateway is on this link. Until then,
+ * replies keep their usual route. */
+static struct return_way_state put_way(struct return_routes *p, const struct return_table *t,
+                                       struct return_link *link, size_t place)
 {
-    if (state->error == 0 && !is_passing(error))
-        state->error = error;
-}
+    struct written_way *w = &p->written[return_family_index(t->family)].ways[place];
+    const struct return_way *way = &t->ways[place];
+    const struct mono now = mono_now();
+    struct return_neighbor n = {.has_mac = true, .is_confirmed = true};
+    struct return_way_state s = {.hash = return_way_hash(way)};
 
-static uint64_t hash_route(const struct return_way *way)
-{
-    uint64_t hash = hash_bytes(HASH_START, (const uint8_t *)&way->ifindex, sizeof(way->ifindex));
+    if (w->hash != s.hash)
+        *w = (struct written_way){s.hash, false, mono_add(now, PATIENCE_NS), now};
+    if (way->is_gateway)
+        n = return_neighbor_read(p->routing, way->ifindex, way->routers[0]);
+    if (way->is_gateway || !w->is_current)
+        note(&s.error,
+             return_copies_put(p->routing, way->is_gateway ? link : &(struct return_link){0}, place,
+                               t->family));
+    if (way->ifindex != 0 && (link->is_near || n.has_mac)) {
+        const int r = return_route_put(p->routing, way, place, t->family, !w->is_current);
 
-    for (size_t i = 0; i < way->used_count; i++)
-        hash = hash_bytes(hash, ip_key(way->routers[i]).bytes, IP_KEY_LEN);
-    return hash;
-}
-
-static int put_route(struct return_routes *p, const struct return_table *t, size_t place)
-{
-    uint64_t *written = &p->written[return_family_index(t->family)].routes[place];
-    const uint64_t hash = hash_route(&t->ways[place]);
-    int r = 0;
-
-    if (t->ways[place].ifindex != 0)
-        r = return_route_put(p->routing, &t->ways[place], place, t->family, *written != hash);
-    else if (*written != hash)
-        return_route_remove(p->routing, place, t->family);
-    *written = r == 0 ? hash : 0;
-    return r;
+        note(&s.error, r);
+        w->is_current = r == 0;
+    } else if (!w->is_current) {
+        note(&s.error,
+             return_route_remove(p->routing, place, (struct prefix){.addr.family = t->family}));
+        w->is_current = s.error == 0 && way->ifindex == 0;
+    }
+    if (!n.is_confirmed)
+        note(&s.error, return_neighbor_resolve(p->routing, way->ifindex, way->routers[0]));
+    if (s.error == 0 && n.is_confirmed)
+        w->report_at = mono_add(now, PATIENCE_NS);
+    if (mono_before(now, w->report_at))
+        s.error = 0;
+    else
+        s.is_silent = !n.has_mac;
+    s.needs_probe =
+        !n.is_confirmed && !link->is_near && t->family == IP_V4 && !mono_before(now, w->probe_at);
+    if (s.needs_probe)
+        w->probe_at = mono_add(now, NS_PER_SEC);
+    return s;
 }
 
 /* Writes only if necessary, because a change of nftables waits for those of kube-proxy. */
@@ -98,14 +122,14 @@ static void put_family(struct return_routes *p, const struct return_way *ways,
     state = is_wanted ? state : &unwanted;
     if (found.is_foreign || (found.has_other_kind && return_table_delete(p->filter, family) < 0)) {
         p->written[return_family_index(family)] = (struct written){0};
-        note(state, -EBUSY);
+        note(&state->error, -EBUSY);
         return;
     }
     for (size_t i = 0; i < RETURN_WAYS_MAX; i++)
-        note(state, put_route(p, &t, i));
-    note(state, return_rules_put(p->routing, ways, links, family, &state->is_mark_used));
+        state->ways[return_family_index(family)][i] = put_way(p, &t, &links[i], i);
+    note(&state->error, return_rules_put(p->routing, ways, links, family, &state->is_mark_used));
     if (is_wanted)
-        note(state, put_table(p, &t, &found));
+        note(&state->error, put_table(p, &t, &found));
     else if (found.exists)
         (void)return_table_delete(p->filter, family); /* otherwise it expires */
 }
@@ -129,6 +153,7 @@ int return_routes_new(struct return_routes **ret, const char *owner, bool is_kep
     p->filter = netlink_socket_new(NETLINK_NETFILTER);
     if (p->routing == NULL || p->filter == NULL)
         return -errno;
+    netlink_socket_filter_dumps(p->routing);
     *ret = TAKE(p);
     return 0;
 }

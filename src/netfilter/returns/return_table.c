@@ -13,6 +13,9 @@
  *                 ether saddr != ROUTER ct mark set ct mark & MASK accept
  *             iifname eth1 ct direction original ip daddr @addresses
  *                 ct mark set ct mark & MASK | 0x1000 accept
+ *         }
+ *         chain forwarded_replies {
+ *             type filter hook prerouting priority 300;
  *             ct direction reply ct mark & 0x3000 == 0x1000 ct original ip daddr @addresses
  *                 meta mark set meta mark & MASK | 0x1000
  *         }
@@ -23,10 +26,12 @@
  *     }
  *
  * MASK is ~0x3000: the other bits of a mark stay. A gateway has a set of its own, and needs only
- * the last two rules of `requests`. The elements of all sets expire.
+ * the last rule of `requests`. The elements of all sets expire.
  *
  * Priority mangle is after connection tracking, and before destination NAT, so requests still have
  * the Service's address. A chain of type route looks for the route again when the mark has changed.
+ * Replies get their mark after the reverse path checks of firewalls, which would otherwise look for
+ * the Pod in the table of the way.
  */
 #include "returns/return_table.h"
 
@@ -41,6 +46,8 @@
 
 #define TABLE "steellb_return"
 #define OWNER_SET "owner"
+
+enum { AFTER_FIREWALLS = 300 };
 
 /* --- sets --- */
 
@@ -114,10 +121,15 @@ static void if_direction(struct nft_batch *b, uint8_t direction)
 }
 
 /* A saved ruleset with "iif" does not load before the interface exists. */
-static void if_request(struct nft_batch *b, const struct return_table *t, size_t place)
+static void if_on_link(struct nft_batch *b, const struct return_table *t, size_t place)
 {
     nft_load_meta(b, NFT_KEY, NFT_META_IIFNAME);
     nft_if_equal(b, t->links[place].name, IF_NAMESIZE);
+}
+
+static void if_request(struct nft_batch *b, const struct return_table *t, size_t place)
+{
+    if_on_link(b, t, place);
     if_direction(b, ORIGINAL);
     nft_load_destination(b, NFT_KEY, t->family);
     nft_if_in(b, set_of(t, place));
@@ -176,21 +188,28 @@ static void put_request_rules(struct nft_batch *b, const struct return_table *t,
     }
 }
 
-static void put_reply_rules(struct nft_batch *b, const struct return_table *t)
+static void mark_reply(struct nft_batch *b, const struct return_table *t, size_t place,
+                       uint32_t mark)
+{
+    if_direction(b, REPLY);
+    nft_if_ct_bits(b, NFT_CT_MARK, RETURN_MARKS, return_connection_mark(place));
+    nft_load_original_destination(b, NFT_KEY, t->family);
+    nft_if_in(b, set_of(t, place));
+    nft_load_meta(b, NFT_KEY, NFT_META_MARK);
+    nft_bitwise(b, ~(RETURN_MARKS | mark), mark);
+    nft_store_meta(b, NFT_META_MARK);
+    nft_verdict(b, NF_ACCEPT);
+}
+
+static void put_reply_rules(struct nft_batch *b, const struct return_table *t, bool are_forwarded)
 {
     for (size_t i = 0; i < RETURN_WAYS_MAX; i++) {
-        const uint32_t mark = return_packet_mark(i, t->ways[i].is_gateway);
-
-        if (t->ways[i].ifindex == 0)
-            continue;
-        if_direction(b, REPLY);
-        nft_if_ct_bits(b, NFT_CT_MARK, RETURN_MARKS, return_connection_mark(i));
-        nft_load_original_destination(b, NFT_KEY, t->family);
-        nft_if_in(b, set_of(t, i));
-        nft_load_meta(b, NFT_KEY, NFT_META_MARK);
-        nft_bitwise(b, ~(RETURN_MARKS | mark), mark);
-        nft_store_meta(b, NFT_META_MARK);
-        nft_end(b);
+        if (are_forwarded && t->links[i].checks_marks) {
+            if_on_link(b, t, i);
+            mark_reply(b, t, i, return_packet_mark(i, false));
+        }
+        if (t->ways[i].ifindex != 0)
+            mark_reply(b, t, i, return_packet_mark(i, t->ways[i].is_gateway));
     }
 }
 
@@ -204,9 +223,10 @@ static void fill(struct nft_batch *b, const void *arg)
     nft_add_base_chain(b, "requests", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_MANGLE);
     put_request_rules(b, t, true);
     put_request_rules(b, t, false);
-    put_reply_rules(b, t);
+    nft_add_base_chain(b, "forwarded_replies", "filter", NF_INET_PRE_ROUTING, AFTER_FIREWALLS);
+    put_reply_rules(b, t, true);
     nft_add_base_chain(b, "replies", "route", NF_INET_LOCAL_OUT, NF_IP_PRI_MANGLE);
-    put_reply_rules(b, t);
+    put_reply_rules(b, t, false);
 }
 
 static void replace_kept(struct nft_batch *b, const void *arg)

@@ -106,19 +106,30 @@ static void send_wish(struct return_path *p)
     rules_channel_ask(p->channel, &w, on_reply, p);
 }
 
+static int first_error(const struct return_state *s)
+{
+    int error = s->error;
+
+    for (size_t f = 0; f < RETURN_FAMILIES; f++) {
+        for (size_t i = 0; i < RETURN_WAYS_MAX && error == 0; i++)
+            error = s->ways[f][i].error;
+    }
+    return error;
+}
+
 static void on_reply(void *arg, int result, struct rd rest)
 {
     struct return_path *p = arg;
-    const int before = p->state.error;
+    const int before = first_error(&p->state);
 
     p->state = result < 0 ? (struct return_state){.error = result} : return_reply_read(rest);
     if (p->is_due)
         send_wish(p);
     if (!p->is_clean)
         timer_in(&p->check, CHECK_NS);
-    if (p->state.error < 0 && p->state.error != before)
+    if (first_error(&p->state) < 0 && first_error(&p->state) != before)
         log_warn("replies may not leave the way their requests came",
-                 F_S("error", strerror(-p->state.error)));
+                 F_S("error", strerror(-first_error(&p->state))));
     p->changed(p->arg);
 }
 
@@ -163,17 +174,48 @@ const struct return_wish *return_path_wish(const struct return_path *p)
 
 /* --- diagnostics --- */
 
+/* Until the next reply, the state may be that of the gateway that had the place before. */
+static struct return_way_state state_of(const struct return_path *p, enum return_source source,
+                                        const struct return_route *route)
+{
+    const size_t f = return_family_index(route->family),
+                 place = return_places_find(&p->wish, source, route);
+
+    return place < RETURN_WAYS_MAX &&
+                   p->state.ways[f][place].hash == return_way_hash(&p->wish.ways[f][place])
+               ? p->state.ways[f][place]
+               : (struct return_way_state){0};
+}
+
+int return_path_error(const struct return_path *p, enum return_source source,
+                      const struct return_route *route)
+{
+    return p->state.error < 0 ? p->state.error : state_of(p, source, route).error;
+}
+
+const struct return_way *return_path_to_probe(const struct return_path *p, size_t place)
+{
+    const size_t f = return_family_index(IP_V4);
+    const struct return_way *way = &p->wish.ways[f][place];
+
+    return way->is_gateway && p->state.ways[f][place].needs_probe ? way : NULL;
+}
+
 enum return_obstacle return_path_obstacle(const struct return_path *p, enum return_source source,
                                           const struct return_route *route)
 {
+    const enum reverse_path filter =
+        route->family == IP_V4 ? reverse_path_of(route->ifindex) : REVERSE_PATH_OFF;
+
     if (p->arena != NULL && !return_places_have(&p->wish, source, route))
         return RETURN_TOO_MANY;
-    if (p->state.error < 0)
+    if (return_path_error(p, source, route) < 0)
         return p->state.error == -EBUSY ? RETURN_BUSY : RETURN_REFUSED;
-    if (p->state.is_mark_used)
-        return RETURN_MARK_USED;
-    return route->family == IP_V4 && reverse_path_is_strict(route->ifindex) ? RETURN_STRICT
-                                                                            : RETURN_WORKS;
+    if (state_of(p, source, route).is_silent)
+        return RETURN_SILENT;
+    if (filter >= REVERSE_PATH_STRICT)
+        return filter == REVERSE_PATH_STRICT ? RETURN_STRICT : RETURN_NO_ADDRESS;
+    return p->state.is_mark_used ? RETURN_MARK_USED : RETURN_WORKS;
 }
 
 const char *return_obstacle_text(enum return_obstacle o)
@@ -187,6 +229,11 @@ const char *return_obstacle_text(enum return_obstacle o)
         return "another SteelLB process on this node has return paths, and only one can";
     case RETURN_REFUSED:
         return "the kernel refuses a route, a rule or a mark, see the log";
+    case RETURN_SILENT:
+        return "the router does not answer";
+    case RETURN_NO_ADDRESS:
+        return "rp_filter is on and the interface has no IPv4 address, so the kernel drops requests "
+               "from networks to which the main table has another way: turn it off";
     case RETURN_MARK_USED:
         return "an ip rule of another program selects packets by the marks 0x1000 or 0x2000";
     case RETURN_STRICT:

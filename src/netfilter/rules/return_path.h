@@ -10,7 +10,7 @@
  * mark before they are routed:
  *
  *     nftables, chain requests   by the interface, to the addresses: mark the connection
- *     nftables, both chains      a reply: copy the mark of the connection to the packet
+ *     nftables, other chains     a reply: copy the mark of the connection to the packet
  *     rule 1789 for the mark     to a subnet of the interface: the table of the interface
  *     rule 1790 for the mark     table main without its default routes: specific routes come first
  *     rule 1791 for the mark     the table of the interface: the routers there
@@ -19,7 +19,13 @@
  * connection has the mark only while the requests come from the MAC of a router.
  *
  * That describes the routers of BGP. The gateway of a Layer 2 pool gets all replies except those to
- * its own link: rule 1789 leads to the table main, and there is no rule 1790.
+ * which the node has a specific route on that link (returns/return_copies.h). Rule 1789 leads to
+ * the table main, and there is no rule 1790.
+ *
+ * With src_valid_mark, rp_filter looks up the Pod with the mark of its reply, as if for a packet
+ * from the gateway's link. So another rule 1789 sends those lookups to the table main. Replies that
+ * really come from that link get the mark without the gateway's bit, and a rule 1791 of their own.
+ * Released speakers remove only rules with these priorities, marks and tables.
  *
  * The mark is in the bits 0x3000; the others stay as they are. kube-proxy has 0x4000 and 0x8000,
  * Calico 0xffff0000, and Cilium 0xffff0fff. Two other uses of our bits are harmless. Cilium keeps
@@ -57,11 +63,13 @@ enum { RETURN_SOURCES = RETURN_GATEWAYS + 1 };
 
 enum return_obstacle {
     RETURN_WORKS,
-    RETURN_TOO_MANY, /* all marks are taken */
-    RETURN_BUSY,     /* another SteelLB process on this node has the rules */
-    RETURN_REFUSED,  /* by the kernel */
+    RETURN_TOO_MANY,   /* all marks are taken */
+    RETURN_BUSY,       /* another SteelLB process on this node has the rules */
+    RETURN_REFUSED,    /* by the kernel */
+    RETURN_SILENT,     /* the gateway does not answer */
+    RETURN_STRICT,     /* rp_filter */
+    RETURN_NO_ADDRESS, /* likewise */
     RETURN_MARK_USED,
-    RETURN_STRICT, /* rp_filter */
 };
 
 struct return_path;
@@ -84,6 +92,15 @@ void return_path_set(struct return_path *p, enum return_source source,
 enum return_obstacle return_path_obstacle(const struct return_path *p, enum return_source source,
                                           const struct return_route *route);
 const char *return_obstacle_text(enum return_obstacle o); /* NULL for RETURN_WORKS */
+/* The -errno behind RETURN_REFUSED. */
+int return_path_error(const struct return_path *p, enum return_source source,
+                      const struct return_route *route);
+
+/*
+ * For `changed`: the IPv4 way at that place if its gateway needs an ARP probe now, or NULL. Many
+ * routers ignore the kernel's requests from another subnet, but it learns from any answer.
+ */
+const struct return_way *return_path_to_probe(const struct return_path *p, size_t place);
 
 /* Valid until the next return_path_set. Accepts and then returns NULL. */
 const struct return_wish *return_path_wish(const struct return_path *p);

@@ -16,16 +16,22 @@ static bool belongs_to(const struct return_way *way, bool is_gateway, const stru
            (!is_gateway || has_router(way, r->router));
 }
 
-bool return_places_have(const struct return_wish *w, enum return_source source,
-                        const struct return_route *route)
+size_t return_places_find(const struct return_wish *w, enum return_source source,
+                          const struct return_route *route)
 {
     const struct return_way *ways = w->ways[return_family_index(route->family)];
 
     for (size_t i = 0; i < RETURN_WAYS_MAX; i++) {
         if (belongs_to(&ways[i], source == RETURN_GATEWAYS, route))
-            return true;
+            return i;
     }
-    return false;
+    return RETURN_WAYS_MAX;
+}
+
+bool return_places_have(const struct return_wish *w, enum return_source source,
+                        const struct return_route *route)
+{
+    return return_places_find(w, source, route) < RETURN_WAYS_MAX;
 }
 
 static void add_addresses(struct return_way *way, const struct return_route *r, struct arena *a)

@@ -19,3 +19,6 @@ struct return_wish return_places_assign(const struct return_wish *before,
 /* Whether the route belongs to one of the ways. */
 bool return_places_have(const struct return_wish *w, enum return_source source,
                         const struct return_route *route);
+/* The place of that way, or RETURN_WAYS_MAX. */
+size_t return_places_find(const struct return_wish *w, enum return_source source,
+                          const struct return_route *route);

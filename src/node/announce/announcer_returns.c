@@ -51,6 +51,12 @@ static void on_checked(void *arg)
 {
     struct announcer *a = arg;
 
+    for (size_t i = 0; i < RETURN_WAYS_MAX; i++) {
+        const struct return_way *way = return_path_to_probe(a->returns, i);
+
+        if (way != NULL)
+            l2_refresh_neighbor(a->l2, way->ifindex, way->routers[0]);
+    }
     peering_on_returns(a->peering);
     timer_in(&a->gateways_due, 0);
 }

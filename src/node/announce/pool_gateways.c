@@ -3,8 +3,10 @@
 
 #include "base/text.h"
 #include "model/annotations.h"
+#include "net/reverse_path.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 /* --- the links of one gateway --- */
 
@@ -13,8 +15,10 @@ struct search {
     const struct pool *pool;
     const struct l2_adv *adv;
     struct ip gateway;
-    bool is_own;  /* this node has that IP */
-    bool is_near; /* while the subnets of an interface are compared */
+    bool is_own;      /* this node has that IP */
+    bool is_near;     /* while the subnets of an interface are compared */
+    bool is_guess;    /* no interface has the subnet of the gateway */
+    uint32_t ifindex; /* that is being compared */
     const struct interface *links[RETURN_WAYS_MAX];
     size_t count;
 };
@@ -38,6 +42,15 @@ static void compare_subnet(struct prefix subnet, void *arg)
         s->is_near |= prefix_overlaps(subnet, s->pool->prefixes[i]);
 }
 
+/* DHCPv6 assigns addresses without their prefix length. */
+static void compare_single(const struct host_address *a, void *arg)
+{
+    const struct search *s = arg;
+
+    if (a->ifindex == s->ifindex && a->prefix_len == 128)
+        compare_subnet(prefix_of(a->ip, 64), arg);
+}
+
 static void compare_link(const struct interface *i, void *arg)
 {
     struct search *s = arg;
@@ -45,7 +58,11 @@ static void compare_link(const struct interface *i, void *arg)
 
     if (!i->ethernet || i->master != 0 || (s->adv->interfaces.count > 0 && !is_named))
         return;
-    s->is_near = is_named && s->gateway.family == IP_V6 && ip_is_link_local(s->gateway);
+    s->is_near =
+        is_named && (s->is_guess || (s->gateway.family == IP_V6 && ip_is_link_local(s->gateway)));
+    s->ifindex = i->ifindex;
+    if (s->is_guess && s->gateway.family == IP_V6 && !i->noarp)
+        interfaces_each_host_address(s->q->interfaces, compare_single, s);
     interfaces_each_network(s->q->interfaces, i->ifindex, compare_subnet, s);
     if (s->is_near && s->count < ARRAY_SIZE(s->links))
         s->links[s->count++] = i;
@@ -67,6 +84,9 @@ static bool find_links(struct search *ret, const struct pool_gateways_question *
         return false;
     interfaces_each_host_address(q->interfaces, compare_address, ret);
     if (!ret->is_own)
+        interfaces_each(q->interfaces, compare_link, ret);
+    ret->is_guess = !ret->is_own && ret->count == 0;
+    if (ret->is_guess)
         interfaces_each(q->interfaces, compare_link, ret);
     return true;
 }
@@ -137,63 +157,123 @@ void pool_gateways_apply(const struct pool_gateways_question *q)
 
 /* --- faults --- */
 
-static bool has_default_route(const struct search *s, uint32_t ifindex)
+/* plan/plan_gateways.c tells these two forms apart. This one is for a node that is not set up for
+ * the gateway, which matters only while it announces an IP. */
+static const char *unfit(const struct search *s, const char *why, struct arena *a)
 {
-    const struct route_question q = {.to = routes_far_address(s->gateway.family)};
-    struct route_reply route;
-
-    return routes_ask(s->q->routes, &q, &route) && route.ifindex == ifindex;
+    return arena_printf(a, "node %s cannot use " ANNOTATION_GATEWAY " %s: %s", s->q->node,
+                        ip_format(s->gateway).s, why);
 }
 
-static const char *link_fault(const struct search *s, size_t link, struct arena *a)
+static const char *failure(const struct search *s, const char *cause, const char *remedy,
+                           struct arena *a)
 {
-    const struct return_route route = route_of(s, link);
-    const enum return_obstacle o = return_path_obstacle(s->q->path, RETURN_GATEWAYS, &route);
-    const char *name = s->links[link]->name;
+    return arena_printf(a, "%s, so node %s cannot use " ANNOTATION_GATEWAY " %s; %s", cause,
+                        s->q->node, ip_format(s->gateway).s, remedy);
+}
 
-    switch (o) {
-    case RETURN_WORKS:
-        break;
-    case RETURN_TOO_MANY:
-        return arena_printf(a,
-                            "it has reached the limit of %d return paths for each IP family; use "
-                            "nodeSelectors to spread the links over different nodes",
-                            RETURN_WAYS_MAX);
-    case RETURN_BUSY:
-    case RETURN_REFUSED:
-    case RETURN_MARK_USED:
-        return arena_printf(a, "%s; see --return-path in steellb-speaker(1)",
-                            return_obstacle_text(o));
-    case RETURN_STRICT:
-        if (has_default_route(s, route.ifindex))
-            break;
-        return arena_printf(a,
-                            "rp_filter of %s is 1, so it drops the packets of routed clients; set "
-                            "the sysctl net/ipv4/conf/%s/rp_filter to 2",
-                            name, name);
-    }
+static const char *filter_fault(const struct search *s, const struct interface *i, struct arena *a)
+{
+    const enum reverse_path filter =
+        s->gateway.family == IP_V4 ? reverse_path_of(i->ifindex) : REVERSE_PATH_OFF;
+    struct route_reply route = {0};
+    const bool has_default =
+        routes_ask(s->q->routes, &(struct route_question){.to = routes_far_address(IP_V4)}, &route);
+
+    if (filter == REVERSE_PATH_OFF || route.ifindex == i->ifindex)
+        return NULL;
+    if (!has_default)
+        return failure(s,
+                       arena_printf(a,
+                                    "rp_filter of %s drops routed clients without a default route",
+                                    i->name),
+                       "add one, or set rp_filter to 0 for that interface and for \"all\"", a);
+    if (filter == REVERSE_PATH_NO_ADDRESS)
+        return failure(
+            s,
+            arena_printf(a, "rp_filter drops routed clients while %s has no IPv4 address", i->name),
+            "give it any private address and rp_filter 2, or set rp_filter to 0 for it and for \"all\"",
+            a);
+    if (filter == REVERSE_PATH_STRICT)
+        return failure(s, arena_printf(a, "rp_filter of %s is 1 and drops routed clients", i->name),
+                       arena_printf(a, "set the sysctl net/ipv4/conf/%s/rp_filter to 2", i->name),
+                       a);
     return NULL;
 }
 
+static const char *link_fault(const struct search *s, size_t link, enum return_obstacle o,
+                              struct arena *a)
+{
+    static const char manual[] = "see --return-path in steellb-speaker(1)";
+    const struct return_route route = route_of(s, link);
+    const char *name = s->links[link]->name, *fault = NULL;
+
+    switch (o) {
+    case RETURN_TOO_MANY:
+        return unfit(
+            s,
+            arena_printf(a,
+                         "it has reached the limit of %d return paths for each IP family; use "
+                         "nodeSelectors to spread the links over different nodes",
+                         RETURN_WAYS_MAX),
+            a);
+    case RETURN_BUSY:
+        return failure(s, return_obstacle_text(o), manual, a);
+    case RETURN_REFUSED:
+        return failure(
+            s,
+            arena_printf(a, "the kernel refuses a route or rule for %s (%s)", name,
+                         strerror(-return_path_error(s->q->path, RETURN_GATEWAYS, &route))),
+            arena_printf(a, "check that interface, and %s", manual), a);
+    case RETURN_SILENT:
+        return failure(s, arena_printf(a, "the gateway does not answer on %s", name),
+                       "check that IP, the router, and the node's cable or VLAN", a);
+    case RETURN_WORKS:
+    case RETURN_STRICT:
+    case RETURN_NO_ADDRESS:
+    case RETURN_MARK_USED:
+        fault = filter_fault(s, s->links[link], a);
+    }
+    if (fault == NULL && o == RETURN_MARK_USED)
+        return arena_printf(a, "%s, so the replies of node %s may miss the gateway; %s",
+                            return_obstacle_text(o), s->q->node, manual);
+    return fault;
+}
+
+/* The gateway needs to answer on only one of several links. */
 static const char *find_fault(const struct search *s, struct arena *a)
 {
     const char *fault = NULL;
+    size_t silent = 0;
 
     if (s->q->path == NULL)
-        return "its speaker lacks the capability NET_ADMIN or the option --return-path; set the "
-               "chart value speaker.returnPath, or add both";
+        return unfit(
+            s,
+            "its speaker lacks the capability NET_ADMIN or the option --return-path; set the "
+            "chart value speaker.returnPath, or add both",
+            a);
     if (s->is_own)
-        return "it has that IP itself; use the IP of the router";
+        return unfit(s, "it has that IP itself; use the IP of the router", a);
+    if (s->count == 0 && s->adv->interfaces.count > 0)
+        return unfit(
+            s,
+            "it has no usable interface of spec.interfaces; correct that list, or exclude the node with nodeSelectors",
+            a);
     if (s->count == 0 && ip_is_link_local(s->gateway))
-        return "it has no address in the subnet of the pool; name the link in spec.interfaces";
+        return unfit(
+            s, "it has no address in the subnet of the pool; name the link in spec.interfaces", a);
     if (s->count == 0)
-        return s->adv->interfaces.count == 0
-                   ? "it has no address in that subnet; give it one, or exclude it with "
-                     "nodeSelectors"
-                   : "it has no address in that subnet on one of spec.interfaces; give it one, or "
-                     "exclude it with nodeSelectors";
-    for (size_t i = 0; i < s->count && fault == NULL; i++)
-        fault = link_fault(s, i, a);
+        return unfit(
+            s,
+            "it has no address in that subnet; check that IP, and name the link in spec.interfaces or exclude the node with nodeSelectors",
+            a);
+    for (size_t i = 0; i < s->count && fault == NULL; i++) {
+        const struct return_route route = route_of(s, i);
+        const enum return_obstacle o = return_path_obstacle(s->q->path, RETURN_GATEWAYS, &route);
+
+        if (o != RETURN_SILENT || ++silent == s->count)
+            fault = link_fault(s, i, o, a);
+    }
     return fault;
 }
 
@@ -219,10 +299,7 @@ static void check_attachment(struct gateway_faults *l, const struct pool_gateway
         const char *fault = is_needed ? find_fault(&s, a) : NULL;
 
         if (fault != NULL)
-            add_fault(l, at,
-                      arena_printf(a, "node %s cannot use " ANNOTATION_GATEWAY " %s: %s", q->node,
-                                   ip_format(s.gateway).s, fault),
-                      a);
+            add_fault(l, at, fault, a);
     }
 }
 

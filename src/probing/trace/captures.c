@@ -83,7 +83,8 @@ static void finish(struct request *r)
     s->lacks_route = s->client.family != IP_NONE &&
                      !routes_ask(o->routes, &(struct route_question){.to = s->client}, &route);
     s->is_filtered = s->client.family == IP_V4 && !s->lacks_route &&
-                     route.ifindex != s->client_link && reverse_path_is_strict(s->client_link);
+                     route.ifindex != s->client_link &&
+                     reverse_path_of(s->client_link) >= REVERSE_PATH_STRICT;
     timer_in(&r->expiry, REPEAT_NS);
 }
 

@@ -79,6 +79,8 @@ void l2_again(struct l2 *l2);
 /* Returns an unset time if an ARP request for `target` may leave now, and counts it. Otherwise it
  * returns when to ask again. Without --gratuitous-arp-rate, no request has to wait. */
 struct mono l2_take_arp_turn(struct l2 *l2, uint32_t ifindex, enum arp_use use, struct ip target);
+/* Sends an ARP probe (RFC 5227), whose answer updates the kernel's entry for that host. */
+void l2_refresh_neighbor(struct l2 *l2, uint32_t ifindex, struct ip host);
 
 /* The monitor of interfaces, for use by other components; valid as long as the object. */
 const struct interfaces *l2_interfaces(const struct l2 *l2);

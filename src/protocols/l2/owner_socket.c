@@ -259,6 +259,14 @@ static bool ask_by_arp(struct l2_interface *i, struct ip host, struct ip source,
     return owner_socket_send(i, IP_V4, frame, sizeof(frame));
 }
 
+void l2_refresh_neighbor(struct l2 *l2, uint32_t ifindex, struct ip host)
+{
+    struct l2_interface *i = map_find(&l2->interfaces, &ifindex, sizeof(ifindex));
+
+    if (i != NULL && l2_interface_serves(i, IP_V4))
+        (void)ask_by_arp(i, host, (struct ip){0}, mono_now()); /* the caller repeats it */
+}
+
 static bool ask_host(struct l2_interface *i, struct ip host, struct ip source, struct mono now)
 {
     if (host.family == IP_V4)

@@ -5,5 +5,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Whether the interface drops packets from sources to which the route uses another interface. */
-bool reverse_path_is_strict(uint32_t ifindex);
+/* Which sources an interface accepts. */
+enum reverse_path {
+    REVERSE_PATH_OFF,        /* all */
+    REVERSE_PATH_LOOSE,      /* those to which there is a route */
+    REVERSE_PATH_STRICT,     /* those to which the route uses this interface */
+    REVERSE_PATH_NO_ADDRESS, /* likewise, since the loose mode needs an address on the interface */
+};
+
+enum reverse_path reverse_path_of(uint32_t ifindex);
+/* Whether the filter looks up those routes with the packet's mark, as VPN clients arrange. */
+bool reverse_path_uses_marks(void);

@@ -580,6 +580,37 @@ static void a_link_that_is_down_does_not_disturb_the_others(void **state)
     assert_int_equal(ask(FAR, ROUTER, SERVICE), ROUTER);
 }
 
+static struct return_way_state state_after(int64_t seconds, size_t place)
+{
+    fake_clock.ns += seconds * NS_PER_SEC;
+    return return_routes_set(lab.routes, &lab.wish).ways[return_family_index(lab.family)][place];
+}
+
+static void an_error_is_reported_for_its_way_while_it_lasts(void **state)
+{
+    begin(state);
+    assert_true(run_ip(lab.family, "link set eth3 down"));
+    use_router(0, SECOND_ROUTER);
+    use_router(1, ROUTER);
+    assert_int_equal(state_after(5, 0).error, 0);
+    assert_true(state_after(5, 0).error < 0);
+    assert_int_equal(state_after(0, 1).error, 0);
+    assert_true(run_ip(lab.family, "link set eth3 up"));
+    assert_int_equal(state_after(2, 0).error, 0);
+}
+
+static void each_new_gateway_has_time_to_answer(void **state)
+{
+    begin(state);
+    for (enum host missing = NEAR + 1; missing < NEAR + 3; missing++) {
+        use_gateway(0, missing);
+        assert_false(state_after(5, 0).is_silent);
+        assert_true(state_after(5, 0).is_silent);
+    }
+    use_gateway(0, ROUTER); /* its entry is static */
+    assert_false(state_after(60, 0).is_silent);
+}
+
 #define CASE(title, name, state) ((struct CMUnitTest){title, name, NULL, end, state})
 #define TEST(name) CASE(#name "_v4", name, NULL), CASE(#name "_v6", name, &lab)
 
@@ -600,6 +631,8 @@ int main(void)
         TEST(another_installation_waits_for_the_end_of_the_lease),
         TEST(a_foreign_rule_for_our_mark_is_reported_and_stays),
         TEST(a_link_that_is_down_does_not_disturb_the_others),
+        TEST(an_error_is_reported_for_its_way_while_it_lasts),
+        TEST(each_new_gateway_has_time_to_answer),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
