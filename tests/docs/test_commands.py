@@ -67,7 +67,7 @@ PLACES = {
     },
     "docs/services.md": {"Request an address or a pool": "alone oak"},
     "docs/networks.md": {"strictARP for IPVS mode": "bare desk"},
-    "docs/dmz.md": {"A pool on a second link": ELSEWHERE},  # test_second_link.py
+    "docs/dmz.md": {"Prepare the link": ELSEWHERE},  # test_second_link.py
     "docs/node-ips.md": {"Migrate from ServiceLB": ELSEWHERE},  # tests/cluster/test_node_ips.py
     "docs/layer2.md": {
         **dict.fromkeys(("Address conflicts", "Keep an address on its node", "Several addresses for one Service"), "installed desk"),

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The example and the recipe of docs/dmz.md for a Layer 2 pool on a second link, behind a firewall that drops asymmetric replies.
+"""The example of docs/dmz.md for a Layer 2 pool on a second link, behind a firewall that drops asymmetric replies.
 
     client --- firewall --- eth0: 192.0.2.0/24, the network of oak and elm, with their default route
-                        --- eth1: 203.0.113.0/24, the link of the pool
+                        --- eth1: 203.0.113.0/29, the link of the pool
 
 oak announces the IP. A few rules stand in for kube-proxy, and each port of the IP leads to another kind of Pod.
 """
@@ -14,13 +14,13 @@ import pytest
 import yaml
 
 from lab import lan, netns
-from lab.folder import Folder, Process, endpoints, l2_advertisement, node, pool, service
+from lab.folder import Folder, Process, endpoints, node
 from lab.netns import InNamespace, until
 from lab.pages import ROOT, blocks
 from lab.programs import PATIENCE
 
-EXAMPLE, *RECIPE = [block for block in blocks(ROOT / "docs" / "dmz.md") if block.section == "A pool on a second link"]
-VIP, CLIENT = "203.0.113.240", "198.18.1.2"
+LINK, EXAMPLE = blocks(ROOT / "docs" / "dmz.md")
+VIP, CLIENT = "203.0.113.2", "198.18.1.2"
 # By port: the namespace and the IP of the Pod. The Pod on elm is reached with masquerading, and the last one has hostNetwork.
 PODS = {80: ("pod-oak", "198.51.100.2"), 81: ("pod-elm", "198.51.100.6"), 82: ("oak", "192.0.2.11")}
 PROXY = """table ip kube-proxy {
@@ -46,7 +46,7 @@ def net_fixture():
             lan.address(net, ns, "eth0", ip + "/30")
             net.run(ns, "ip", "route", "add", "default", "via", gateway)
         net.veth("firewall", "eth1", "oak", "eth1")
-        lan.address(net, "firewall", "eth1", "203.0.113.1/24")
+        lan.address(net, "firewall", "eth1", "203.0.113.1/29")
         net.run("oak", "ip", "-batch", "-", stdin="route add default via 192.0.2.1\nroute add 198.51.100.4/30 via 192.0.2.12\n")
         net.run("oak", "nft", "-f", "-", stdin=PROXY)
         net.run("firewall", "nft", "-f", "-", stdin=FILTER)
@@ -64,15 +64,17 @@ def client_seen(net, listener, port, timeout):
     return source
 
 
-@pytest.mark.parametrize("rp_filter", [0, 1])
-@pytest.mark.parametrize("way", ["annotation", "recipe", "recipe without an IP"])
-def test_routed_clients_need_a_return_path(net, way, rp_filter):
+@pytest.mark.parametrize("rp_filter", [0, 1, 2])
+def test_routed_clients_need_a_return_path(net, rp_filter):
     net.run("oak", "sysctl", "-qw", f"net.ipv4.conf.all.rp_filter={rp_filter}", "net.ipv4.conf.eth1.rp_filter=0")
-    if way != "recipe without an IP":
-        lan.address(net, "oak", "eth1", "203.0.113.11/24")
+    for command, _ in LINK.commands():
+        net.run("oak", "sh", "-ec", command)
+    pool, advertisement, service = yaml.safe_load_all(EXAMPLE.text)
+    oak = node("oak")
+    oak["metadata"]["labels"] = {"edge": "true"}
     folder = Folder(os.path.join(net.folder, "manifests"))
-    folder.put("all.yaml", node("oak"), pool("dmz", VIP + "/32"), service("web"), endpoints("web", ["oak"]))
-    folder.put("advertisement.yaml", l2_advertisement(interfaces=["eth1"]))
+    folder.put("all.yaml", oak, pool, service, endpoints("web", ["oak"]))
+    folder.put("advertisement.yaml", {**advertisement, "metadata": {**advertisement["metadata"], "annotations": {}}})
     with contextlib.ExitStack() as stack:
         stack.callback(Process(net, "oak", folder.path, "--return-path").stop)
         listeners = {}
@@ -84,12 +86,5 @@ def test_routed_clients_need_a_return_path(net, way, rp_filter):
         until(lambda: mac in net.run("firewall", "arping", "-c1", "-w1", "-I", "eth1", VIP, check=False).lower(), PATIENCE, "an ARP reply")
         assert [client_seen(net, listeners[port], port, 0.3) for port in PODS] == [None] * 3
 
-        if way == "annotation":
-            folder.put("advertisement.yaml", yaml.safe_load(EXAMPLE.text))
-            net.run("oak", "sysctl", "-qw", "net.ipv4.conf.eth1.rp_filter=2")
-        for block in RECIPE if way != "annotation" else ():
-            if block.file():
-                Folder(net.folder).write(*block.file())
-            for command, _ in block.commands():
-                net.run("oak", "sh", "-ec", f"cd {net.folder}; {command}")
+        folder.put("advertisement.yaml", advertisement)
         assert [client_seen(net, listeners[port], port, PATIENCE) for port in PODS] == [CLIENT, "192.0.2.11", CLIENT]
