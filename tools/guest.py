@@ -8,6 +8,8 @@ For tests that need what the kernel of this machine may lack, such as bonds, VLA
 environment of this machine, and starts in the same folder; what it writes is lost when it ends. It has no network device, and needs no
 KVM. The kernel comes from apt's sources, and is unpacked into the cache. Exit status 77: there can be no guest here.
 
+With GUEST_ICOUNT=1, the guest's clock counts instructions while it is busy, so that short timeouts hold on a loaded machine.
+
 Tests boot a guest of another architecture, which has only an initramfs, with Kernel.fetch(), initramfs() and qemu().
 """
 import dataclasses
@@ -22,6 +24,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import zlib
 
 import debian
 import static
@@ -30,7 +33,8 @@ from source import CACHE, Cannot
 SKIPPED = 77
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 # The other modules are drivers of hardware and file systems: 300 MB, and most of the time of depmod.
-MODULES = ("net/*", "lib/*", "crypto/*", "fs/9p/*", "fs/netfs/*", "fs/fscache/*", "fs/overlayfs/*", "drivers/virtio/*", "drivers/net/*")
+MODULES = ("net/*", "lib/*", "crypto/*", "fs/9p/*", "fs/netfs/*", "fs/fscache/*", "fs/overlayfs/*", "drivers/virtio/*", "drivers/net/*",
+           "arch/*/crypto/*")
 # Self-tests and mitigations only cost time in an emulator.
 KERNEL_OPTIONS = "loglevel=0 panic=-1 mitigations=off no_timer_check cryptomgr.notests"
 
@@ -83,9 +87,10 @@ class Kernel:
 
     @classmethod
     def fetch(cls, arch: str) -> "Kernel":
-        """Once for each release of Debian; a newer kernel comes when the folder is removed."""
+        """Once for each release of Debian and list of modules; a newer kernel comes when the folder is removed."""
         release = platform.freedesktop_os_release()
-        kernel = cls(arch, CACHE / ("guest-%s-%s-%s" % (release["ID"], release.get("VERSION_ID", "testing"), arch)))
+        selection = zlib.crc32(" ".join(MODULES).encode())
+        kernel = cls(arch, CACHE / ("guest-%s-%s-%s-%08x" % (release["ID"], release.get("VERSION_ID", "testing"), arch, selection)))
         CACHE.mkdir(parents=True, exist_ok=True)
         with open("%s.lock" % kernel.tree, "wb") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
@@ -182,7 +187,8 @@ def run(command: list[str]) -> int:
                                                 command=shlex.join(["%s=%s" % pair for pair in environment.items()] + command)))
         shares = ["-virtfs", "local,path=/,mount_tag=host,security_model=none,readonly=on,multidevs=remap",
                   "-virtfs", "local,path=%s,mount_tag=job,security_model=none" % job]
-        with subprocess.Popen(qemu(kernel, packed, 2048) + shares, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as machine:
+        clock = ["-icount", "shift=0"] if os.environ.get("GUEST_ICOUNT") else []
+        with subprocess.Popen(qemu(kernel, packed, 2048) + shares + clock, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as machine:
             assert machine.stdout is not None
             for line in machine.stdout:
                 sys.stdout.buffer.write(line.replace(b"\r\n", b"\n"))
