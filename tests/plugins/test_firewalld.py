@@ -12,7 +12,7 @@ from lab import lan, netns
 from lab.folder import NODES, PATIENCE
 from lab.forwarding import Site, broken
 
-PACKAGES = "firewalld", "python3-firewall", "python3-nftables"
+PACKAGES = "firewalld", "python3-firewall", "python3-nftables", "ufw"  # test_setups.py needs the last one
 ZONE = '<zone><port port="7946-7947" protocol="tcp"/><port port="7946-7947" protocol="udp"/></zone>'
 BUS = ('<busconfig><listen>unix:path={}</listen><policy context="default">'
        '<allow own="*"/><allow send_destination="*"/><allow receive_sender="*"/></policy></busconfig>')
