@@ -439,6 +439,9 @@ static bool follow_grace(struct monitor *m, struct watched *w, struct mono now)
         traced_hint(w->traced, HINT_STARTED, 0);
         monitor_report(m, w, NULL);
     }
+    if ((w->reported == CAUSE_REFUSED || w->reported == CAUSE_DEGRADED) &&
+        !grace_has_expired(w->grace, NULL, now))
+        return true; /* the last failed Pod may have recovered */
     return w->scheduled.cause == (is_running ? CAUSE_REFUSED : CAUSE_STARTING);
 }
 

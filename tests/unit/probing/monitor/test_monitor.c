@@ -165,6 +165,7 @@ static void put(struct fixture *f, const char *first, const char *second, bool i
                                 .port_count = f->second_port != 0 ? 2 : 1,
                                 .is_routed = is_routed,
                                 .announcer = OAK_HASH,
+                                .publishes_unready = true,
                                 .slices = f->slices};
 
     if (first != NULL)
@@ -263,6 +264,17 @@ static void an_unready_pod_may_refuse_for_ten_minutes(void **state)
     f->hosts[OAK].refuses = false;
     put(f, V4, NULL, false);
     pass(f, 2000); /* it does not wait for the interval */
+    assert_string_equal(views(f), V4 " accepted, 1 owners\n");
+
+    pod.conditions.serving = TRI_FALSE; /* it has served, so this is a failure */
+    f->hosts[OAK].refuses = true;
+    put(f, V4, NULL, false);
+    pass(f, 15000);
+    assert_non_null(strstr(views(f), V4 " refused"));
+    pod.conditions.serving = TRI_TRUE;
+    f->hosts[OAK].refuses = false;
+    put(f, V4, NULL, false);
+    pass(f, 2000);
     assert_string_equal(views(f), V4 " accepted, 1 owners\n");
 }
 
