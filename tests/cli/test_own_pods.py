@@ -82,6 +82,14 @@ def test_a_controller_that_is_only_starting_is_no_problem(cluster, age_s, code, 
     assert status.status == code and words in status.out
 
 
+@pytest.mark.parametrize("age_s", [0, 60])
+def test_a_speaker_that_its_kubelet_has_not_seen_yet(cluster, age_s):
+    name = f"speaker-{cluster.third}"
+    del cluster.api.objects["configurationstates", NAMESPACE, name]
+    cluster.api.put("pods", {**young(pod(name, cluster.third), age_s), "status": {"phase": "Pending"}})
+    assert ("has not reported a configuration" in problems(cluster)) == (age_s > 0)
+
+
 def test_a_speaker_whose_host_port_is_taken(cluster):
     made = pod("speaker-oak", "")
     terms = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["oak"]}]}]
