@@ -203,6 +203,19 @@ static enum cause diagnose_with_memory(struct asking *asking, struct observation
     return diagnose(o);
 }
 
+/* Single probes may miss one Pod of many for minutes. A doubt backs off if a Pod only flaps. */
+static void test_failed_pods(struct monitor *m, struct watched *w)
+{
+    const bool is_excused = traced_finding(w->traced).cause == CAUSE_STARTING;
+
+    for (size_t i = 0; i < w->port_count; i++) {
+        if (w->port_count == 1 || (w->used >> i & 1) != 0) {
+            monitor_hint(m, w, is_excused ? HINT_FAILED : HINT_DOUBT, w->ports[i]);
+            return;
+        }
+    }
+}
+
 /* Returns CAUSE_NOT_PROBED for a port that may be unused, so that the round goes on. */
 static enum cause note_result(struct asking *asking, struct observation *o)
 {
@@ -218,7 +231,8 @@ static enum cause note_result(struct asking *asking, struct observation *o)
     if (may_be_unused && w->used != 0)
         return CAUSE_NOT_PROBED;
     cause = diagnose_with_memory(asking, o);
-    failed_pods_recall(asking->monitor, w);
+    if (failed_pods_recall(asking->monitor, w))
+        test_failed_pods(asking->monitor, w);
     if (cause == CAUSE_REFUSED && grace_is_running(w->grace, mono_now()))
         cause = CAUSE_STARTING; /* a hop test finds out who has refused */
     if (has_lost_syn(f) && cause != CAUSE_NOT_PROBED && !cause_is_conflict(cause))
@@ -508,7 +522,7 @@ void monitor_put(struct monitor *m, struct watched **of, struct grace **grace, c
         if (has_failure)
             failed_pods_save(m, w);
         if (has_failure && !is_outage)
-            failed_pods_test(m, w);
+            test_failed_pods(m, w);
     }
     while (*of != NULL) {
         struct watched *w = *of;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Tests and remembers published Pods that have served and are now unready (trace/grace_fsm.h). */
+/* Remembers published Pods that have served and are now unready (trace/grace_fsm.h). */
 #include "monitor/monitor_int.h"
 
 struct lookup {
@@ -23,28 +23,14 @@ static bool is_saved(void *arg, uint32_t pod)
                           &(struct monitor_target){.holder = l->holder, .failed_pod = pod});
 }
 
-/* Single probes may miss one Pod of many for minutes. A doubt backs off if a Pod only flaps. */
-void failed_pods_test(struct monitor *m, struct watched *w)
-{
-    const bool is_excused = traced_finding(w->traced).cause == CAUSE_STARTING;
-
-    for (size_t i = 0; i < w->port_count; i++) {
-        if (w->port_count == 1 || (w->used >> i & 1) != 0) {
-            monitor_hint(m, w, is_excused ? HINT_FAILED : HINT_DOUBT, w->ports[i]);
-            return;
-        }
-    }
-}
-
 void failed_pods_save(const struct monitor *m, const struct watched *w)
 {
     if (m->options.memory.add != NULL && cause_outcome(w->reported) == OUTCOME_FAILS)
         grace_each_failed(w->grace, save, &(struct lookup){&m->options.memory, w->holder});
 }
 
-void failed_pods_recall(struct monitor *m, struct watched *w)
+bool failed_pods_recall(const struct monitor *m, struct watched *w)
 {
-    if (m->options.memory.has != NULL && grace_is_running(w->grace, mono_now()) &&
-        grace_recall(w->grace, is_saved, &(struct lookup){&m->options.memory, w->holder}))
-        failed_pods_test(m, w);
+    return m->options.memory.has != NULL && grace_is_running(w->grace, mono_now()) &&
+           grace_recall(w->grace, is_saved, &(struct lookup){&m->options.memory, w->holder});
 }

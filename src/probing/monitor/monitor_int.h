@@ -113,7 +113,7 @@ void own_share_add_finding(const struct monitor *m, const struct watched *w, str
 
 /* --- monitor_failed_pods.c --- */
 
-void failed_pods_test(struct monitor *m, struct watched *w);
 /* Saves them only while the IP has a failure, so that a harmless one costs no write. */
 void failed_pods_save(const struct monitor *m, const struct watched *w);
-void failed_pods_recall(struct monitor *m, struct watched *w);
+/* Returns true if a Pod that seemed to be starting has failed. */
+bool failed_pods_recall(const struct monitor *m, struct watched *w);
