@@ -134,7 +134,7 @@ int main(int argc, char **argv)
     int tcp, udp;
 
     if (argc == 2 && strcmp(argv[1], "slow") == 0)
-        sleep(START_S);
+        epoll_wait(poll, &(struct epoll_event){0}, 1, START_S * 1000); /* nothing is watched yet */
     tcp = open_port(poll, SOCK_STREAM);
     if (argc == 2 && strcmp(argv[1], "named") == 0)
         serve_named(poll, tcp);
