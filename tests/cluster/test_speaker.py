@@ -183,6 +183,11 @@ def test_commands_know_the_interfaces(plane, speakers):
     plane.admin.patch("L2Advertisement", "lan", {"spec": {"interfaces": ["eth0"]}}, NAMESPACE)
     speakers.until_owned(VIP, "oak")
     until(lambda: missing not in ask(plane, "check"), PATIENCE, "it is mended")
+    # With a gateway on a named link, the nodes need no address in the pool's subnet.
+    plane.admin.patch("L2Advertisement", "lan", {"spec": {"interfaces": ["eth1"]}}, NAMESPACE)
+    assert outside in ask(plane, "check")
+    plane.admin.patch("L2Advertisement", "lan", {"metadata": {"annotations": {"steellb.io/gateway": "192.0.2.1"}}}, NAMESPACE)
+    assert outside not in ask(plane, "check")
 
 
 def test_without_membership(plane, speakers):

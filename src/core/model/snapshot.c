@@ -302,3 +302,15 @@ const struct gateway_request *snapshot_gateway_of(const struct snapshot *c,
                ? NULL
                : bsearch(&wanted, c->gateways, c->gateway_count, sizeof(*c->gateways), gateway_cmp);
 }
+
+bool pool_has_gateway_link(const struct pool *p)
+{
+    for (size_t i = 0; i < p->l2_count; i++) {
+        const struct l2_adv *adv = p->l2[i].adv;
+
+        if (adv->interfaces.count > 0 &&
+            (adv->gateways[0].family != IP_NONE || adv->gateways[1].family != IP_NONE))
+            return true;
+    }
+    return false;
+}

@@ -194,6 +194,8 @@ const struct pool *snapshot_pool_of(const struct snapshot *c, const struct ip *i
 bool pool_contains(const struct pool *p, struct ip ip); /* ignores avoidBuggyIPs */
 /* Does the pool follow a prefix, and have the host part of the address? */
 bool pool_has_host_part(const struct pool *p, struct ip ip);
+/* An L2Advertisement names its link and its gateway, so nodes need no address in its subnet. */
+bool pool_has_gateway_link(const struct pool *p);
 bool pool_spares(const struct pool *p, struct ip ip); /* is it one of node_addresses? */
 
 /* May one of the pool's L2Advertisements use that interface? */

@@ -121,7 +121,7 @@ bool decide_is_outside(const struct decide_world *w, const struct pool *p)
 {
     size_t selected = 0;
 
-    if (p->bgp_count > 0 || decide_l2_rules(w) != L2_RULES_REACH)
+    if (p->bgp_count > 0 || pool_has_gateway_link(p) || decide_l2_rules(w) != L2_RULES_REACH)
         return false;
     for (size_t i = 0; i < w->cfg->nodes.count; i++) {
         if (!may_announce(w, p, i))

@@ -134,7 +134,8 @@ const struct problem *setup_outside(const struct view *v, struct arena *a)
     const struct decide_world *w = &v->plan->world;
     const struct decide_node *owner;
 
-    if (v->owner == NULL || v->route_count > 0 || v->l2->rules != L2_RULES_REACH)
+    if (v->owner == NULL || v->route_count > 0 || v->l2->rules != L2_RULES_REACH ||
+        pool_has_gateway_link(v->decided->pool))
         return NULL;
     owner = &w->nodes[v->l2->candidates[0].node];
     for (size_t i = 0; i < v->decided->addr_count && !owner->has_more; i++) {
