@@ -218,7 +218,7 @@ enum pod_grade {
     PODS_TAKE,    /* terminating Pods yield to one of them (decide_yields) */
     PODS_SERVE,   /* one serves; this grade and the next two need decide_prefers_serving */
     PODS_HEALTHY, /* one serves, and does not terminate */
-    PODS_CLEAN,   /* in addition, kube-proxy uses no Pod there that does not serve */
+    PODS_CLEAN,   /* in addition, kube-proxy uses only such Pods there */
 };
 enum { POD_GRADES = PODS_CLEAN + 1 };
 

@@ -30,7 +30,7 @@ static bool is_ending(const struct decide_world *w, const struct endpoint *e)
 
 struct serving {
     struct bitset staying, ending; /* nodes with a Pod that passes its probe */
-    struct bitset failing;         /* nodes with a published Pod that does not */
+    struct bitset failing;         /* nodes with a published Pod that does not, or that yields */
 };
 
 static void sum_slice(struct endpoint_sum *sum, struct serving *serving,
@@ -60,7 +60,8 @@ static void sum_slice(struct endpoint_sum *sum, struct serving *serving,
             bitset_add(&serving->staying, (size_t)node);
         else if (endpoint_is_serving(e) && endpoint_is_terminating(e))
             bitset_add(&serving->ending, (size_t)node);
-        else if (!endpoint_is_serving(e))
+        if (!endpoint_is_serving(e) ||
+            (endpoint_is_ready(e) && endpoint_is_terminating(e) && decide_yields(w, s)))
             bitset_add(&serving->failing, (size_t)node);
         if (!is_ending(w, e))
             bitset_add(&sum->ready, (size_t)node);

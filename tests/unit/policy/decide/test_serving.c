@@ -69,6 +69,8 @@ static void test_the_best_pods_win_if_a_move_is_harmless(void **state)
         {"a/x b/r c/r", .want = "bc"},
         {"a/x b/x", .want = "ab"},
         {"a/x|a/r b/r", .want = "b"},
+        {"a/rt|a/r b/r", .want = "b"},
+        {"a/st|a/r b/r", .want = "ab"},
         {"a/x|a/r b/rt c/x", .want = "a"},
         {"a/x b/rt c/r", "b", .down = "c"},
         {"a/x b/r", "a", .down = "b"},
