@@ -34,6 +34,9 @@ CASES = {
     "restart during the start": (lambda: status(120, [5, 110]), "untested"),
     "only its sidecar ran": (lambda: status(130, [125], [20]), "untested"),
     "power loss": (lambda: status(DAY, [20, DAY, "Unknown"]), "untested"),
+    "power loss that removes the container": (lambda: status(DAY, [20, DAY, "ContainerStatusUnknown"]), "untested"),
+    "before the restart after a power loss": (lambda: status(DAY) | {"containerStatuses": [
+        {"name": "main", "state": {"terminated": {"startedAt": ago(DAY), "exitCode": 255, "reason": "Unknown"}}}]}, "untested"),
     "reboot": (lambda: status(DAY, [20, DAY, "Completed"], sandbox_s=25), "untested"),
 }
 

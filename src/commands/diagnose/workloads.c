@@ -263,6 +263,19 @@ bool workload_admits_all(const json_t *policy, const json_t *pod, const struct s
 
 /* --- the conditions of a Pod --- */
 
+/* After a reboot, either containerd or the kubelet makes up an exit code for the container. */
+static bool was_lost(const json_t *terminated)
+{
+    const char *reason = workload_text(terminated, "reason");
+
+    return str_eq(reason, "Unknown") || str_eq(reason, "ContainerStatusUnknown");
+}
+
+static bool has_crashed(const json_t *terminated)
+{
+    return json_integer_value(workload_at(terminated, "exitCode")) != 0 && !was_lost(terminated);
+}
+
 /* A container in a crash loop also runs for a moment after each restart. */
 static bool keeps_restarting(const json_t *status)
 {
@@ -270,7 +283,7 @@ static bool keeps_restarting(const json_t *status)
 
     return !json_is_true(workload_at(status, "ready")) &&
            json_integer_value(workload_at(status, "restartCount")) > 1 && ended < BACKOFF_S &&
-           !str_eq(workload_text(status, "lastState.terminated.reason"), "Unknown"); /* a reboot */
+           !was_lost(workload_at(status, "lastState.terminated"));
 }
 
 /* The status of a container that crashes or cannot start, or NULL. */
@@ -283,8 +296,7 @@ static const json_t *failed_container(const json_t *pod)
             const json_t *status = json_array_get(workload_at(pod, lists[i]), k);
             const char *waiting = workload_text(status, "state.waiting.reason");
 
-            if (json_integer_value(workload_at(status, "state.terminated.exitCode")) != 0 ||
-                keeps_restarting(status) ||
+            if (has_crashed(workload_at(status, "state.terminated")) || keeps_restarting(status) ||
                 (*waiting != '\0' && !str_eq(waiting, "ContainerCreating") &&
                  !str_eq(waiting, "PodInitializing")))
                 return status;
@@ -302,11 +314,9 @@ bool workload_pod_fails(const json_t *pod)
 static bool awaits_first_probe(const json_t *status, const json_t *spec)
 {
     enum { REPORT_S = 5 }; /* for the kubelet to write the result */
-    const json_t *probe = workload_at(spec, "readinessProbe"),
-                 *end = workload_at(status, "lastState.terminated");
+    const json_t *probe = workload_at(spec, "readinessProbe");
 
-    return (json_integer_value(workload_at(end, "exitCode")) == 0 ||
-            str_eq(workload_text(end, "reason"), "Unknown")) &&
+    return !has_crashed(workload_at(status, "lastState.terminated")) &&
            age_of(status, "state.running.startedAt") - REPORT_S <
                (int64_t)(int32_t)json_integer_value(workload_at(probe, "initialDelaySeconds")) +
                    (int32_t)json_integer_value(workload_at(probe, "periodSeconds"));
@@ -465,7 +475,8 @@ static bool ran_before(const json_t *status, const json_t *pod, int64_t unready)
 
     if (seconds_of(workload_text(status, "state.running.startedAt")) < unready)
         return true;
-    if (str_eq(workload_text(status, "lastState.terminated.reason"), "Unknown"))
+    if (was_lost(workload_at(status, "lastState.terminated")) ||
+        was_lost(workload_at(status, "state.terminated")))
         return false;
     if (seconds_of(workload_text(status, "state.terminated.startedAt")) < unready ||
         seconds_of(workload_text(status, "lastState.terminated.startedAt")) < unready)
