@@ -182,6 +182,8 @@ def test_static_routes_are_followed(site):
     site.until_served(without("branch"))
     site.sh("oak", both("route replace {branch} via {router}", "route add {branch} via {gateway} metric 2000"))
     site.until_served(CASES)
+    site.sh("oak", both("route replace {branch} via {router} mtu 1400"))
+    until(lambda: site.sh("oak", both("route show table 17900")).count("mtu 1400") == 2, PATIENCE, "the MTU of the copies")
     site.sh("oak", both("route flush {branch}"))
     until(lambda: site.sh("oak", both("route show table 17900")).count("via") == 2, PATIENCE, "only the default routes")
 

@@ -90,7 +90,8 @@ int return_copies_put(struct mnl_socket *nl, struct return_link *link, size_t pl
             link->direct[link->direct_count++] = e->to;
             continue;
         }
-        if (old == NULL || old->ifindex != e->ifindex || !ip_eq(old->router, e->router)) {
+        if (old == NULL || old->ifindex != e->ifindex || !ip_eq(old->router, e->router) ||
+            old->mtu != e->mtu) {
             r = return_route_copy(nl, e, place);
             result = r < 0 ? r : result;
         }

@@ -79,6 +79,12 @@ int return_route_copy(struct mnl_socket *nl, const struct route_entry *e, size_t
     CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
 
     begin_route(&w, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, place, e->to);
+    if (e->mtu != 0) {
+        const size_t metrics = netlink_open(&w, RTA_METRICS);
+
+        netlink_put_u32(&w, RTAX_MTU, e->mtu);
+        netlink_close(&w, metrics);
+    }
     if (e->router.family == IP_NONE) {
         netlink_put_u32(&w, RTA_OIF, e->ifindex);
     } else {

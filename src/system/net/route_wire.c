@@ -58,6 +58,7 @@ void route_entries_read(struct rd payload, route_entry_fn fn, void *arg)
     e.to = (struct prefix){attribute_ip(attribute_find(payload, RTA_DST)), route.rtm_dst_len};
     e.table = find_number(payload, RTA_TABLE);
     e.ifindex = find_number(payload, RTA_OIF);
+    e.mtu = find_number(attribute_find(payload, RTA_METRICS), RTAX_MTU);
     hops = attribute_find(payload, RTA_MULTIPATH);
     do {
         struct rd via = attribute_find(payload, RTA_VIA);

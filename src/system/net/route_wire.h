@@ -12,6 +12,7 @@ struct route_entry {
     struct prefix to; /* all zero for a default route */
     struct ip router; /* IP_NONE: the destination is on the link. It may have the other family */
     uint32_t ifindex, table;
+    uint32_t mtu; /* 0: that of the interface */
 };
 
 /* Calls `fn` for each next hop of a unicast route that is for all sources, and no cache entry. */
