@@ -223,8 +223,8 @@ spec:
                 maximum: 16384
               holdTime:
                 description: >-
-                  Proposed hold time, such as 90s. It must be 0s or at least 3s. If only keepaliveTime is set, the
-                  default is three times that value.
+                  Proposed hold time. It must be 0s or at least 3s. The default is 90s, or three times keepaliveTime
+                  if only that is set.
                 type: string
               keepaliveTime:
                 description: >-
