@@ -196,3 +196,9 @@ def test_manifests_without_nodes(steellb, write):
 def test_there_is_no_kube_proxy_without_a_cluster(steellb, write):
     result = steellb("pin", "-f", write("all.yaml", node_pool(), *hosts(), service("web")).parent)
     assert "needs a cluster with kube-proxy" in result.out + result.err
+
+
+def test_a_variable_in_the_selector_is_no_fault(steellb, write, tmp_path):
+    write("all.yaml", node_pool("role=${EDGE}"), l2())
+    done = steellb("check", "-f", tmp_path)
+    assert done.status == 0 and "${VARIABLE}" in done.out + done.err

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manifest/placeholder.h"
 
+#include "base/text.h"
+#include "model/annotations.h"
+
 #include <string.h>
 
 static const struct {
@@ -34,7 +37,8 @@ enum skip_reason placeholder_in(const json_t *value)
     return found;
 }
 
-/* Considers only MetalLB's annotations, since those of other programs may contain templates. */
+/* Considers MetalLB's annotations, and the one that replaces the addresses of a pool. Those of
+ * other programs may contain templates. */
 static enum skip_reason mark_in_annotations(const json_t *annotations)
 {
     const char *key;
@@ -42,7 +46,9 @@ static enum skip_reason mark_in_annotations(const json_t *annotations)
 
     json_object_foreach((json_t *)(uintptr_t)annotations, key, value)
     {
-        if (strncmp(key, "metallb.", strlen("metallb.")) == 0 && placeholder_in(value) != SKIP_NONE)
+        if ((strncmp(key, "metallb.", strlen("metallb.")) == 0 ||
+             str_eq(key, ANNOTATION_FROM_NODES)) &&
+            placeholder_in(value) != SKIP_NONE)
             return placeholder_in(value);
     }
     return SKIP_NONE;
