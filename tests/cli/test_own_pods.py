@@ -8,7 +8,7 @@ import pytest
 
 from lab.bgp import bgp_peer
 from lab.objects import pod
-from test_causes import IPS, NAMESPACE, ago, cluster, ready, server  # noqa: F401 - fixtures
+from test_causes import IPS, NAMESPACE, SelectingHandler, ago, cluster, ready, server  # noqa: F401 - fixtures
 
 CONTROLLER = {"app": "metallb", "component": "controller"}
 LOG = json.dumps({"level": "error", "msg": "cannot serve the metrics", "error": "port 9120: Address already in use"})
@@ -86,8 +86,24 @@ def test_a_controller_that_is_only_starting_is_no_problem(cluster, age_s, code, 
 def test_a_speaker_that_its_kubelet_has_not_seen_yet(cluster, age_s):
     name = f"speaker-{cluster.third}"
     del cluster.api.objects["configurationstates", NAMESPACE, name]
-    cluster.api.put("pods", {**young(pod(name, cluster.third), age_s), "status": {"phase": "Pending"}})
-    assert ("has not reported a configuration" in problems(cluster)) == (age_s > 0)
+    scheduled = {"phase": "Pending", "conditions": [{"type": "PodScheduled", "status": "True"}]}
+    cluster.api.put("pods", {**young(pod(name, cluster.third), age_s), "status": scheduled})
+    status = cluster.ask("status")
+    assert status.status == (age_s > 0) and f"{cluster.third} needs a newer speaker" not in status.out
+    assert f"the speaker is {'not ready' if age_s else 'still starting'} on {cluster.third}" in status.out.lower()
+
+
+def test_a_speaker_becomes_ready_while_status_reads(cluster, monkeypatch):
+    def answer(handler, status, document, original=SelectingHandler.answer):
+        if "/pods" in handler.path:
+            now = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": ago(0)}]}
+            cluster.api.put("pods", {**json.loads(json.dumps(made)), "status": now})
+        original(handler, status, document)
+    made = young(pod(f"speaker-{cluster.third}", cluster.third), 8)
+    cluster.api.put("pods", made)
+    monkeypatch.setattr(SelectingHandler, "answer", answer)
+    status = cluster.ask("status", "--namespace", NAMESPACE)
+    assert status.status == 0 and "still starting" in status.out
 
 
 def test_a_speaker_whose_host_port_is_taken(cluster):

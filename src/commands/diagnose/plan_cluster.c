@@ -2,7 +2,6 @@
 #include "diagnose/plan_cluster.h"
 
 #include "base/map.h"
-#include "base/mono.h"
 #include "base/text.h"
 #include "config/config_upgrade.h"
 #include "decide/decide.h"
@@ -314,17 +313,8 @@ static void check_rights(struct cluster_status *s, const struct plan *p)
 
 /* --- problems: configuration --- */
 
-/* A new Pod has no Ready condition until its kubelet first writes its status. */
-static bool awaits_kubelet(const struct object *pod)
-{
-    enum { FIRST_STATUS_S = 10 };
-
-    return pod != NULL && pod->pod.ready == TRI_ABSENT && str_eq(pod->pod.phase, "Pending") &&
-           time(NULL) - pod->meta.created_ns / NS_PER_SEC < FIRST_STATUS_S;
-}
-
 /* Reports speakers without a ConfigurationState: they announce nothing. */
-static void check_reports(struct cluster_status *s, const struct plan *p)
+static void check_reports(struct cluster_status *s)
 {
     struct string_list silent = names_new(s->arena, s->node_count);
 
@@ -332,7 +322,7 @@ static void check_reports(struct cluster_status *s, const struct plan *p)
         const struct node_status *n = &s->nodes[i];
 
         if (n->speaker == SPEAKER_READY && *n->configuration == '\0' &&
-            reported_has_state(n->image) && !awaits_kubelet(node_reports_pod(&p->reports, n->name)))
+            reported_has_state(n->image))
             silent.items[silent.count++] = n->name;
     }
     if (silent.count > 0)
@@ -729,7 +719,7 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
     if (p->is_listed[OBJ_POD])
         check_speakers(s, p);
     if (p->is_listed[OBJ_CONFIGURATION_STATE])
-        check_reports(s, p);
+        check_reports(s);
     check_links(s, p);
     check_reachability(s, p);
     check_sessions(s, p);

@@ -507,11 +507,15 @@ bool workload_was_ready(const json_t *pod)
 bool workload_is_warming_up(const json_t *pod)
 {
     enum { CREATION_S = 60 }; /* to be scheduled, and to pull a small image */
+    enum { READING_S = 5 };
     const json_t *statuses = workload_at(pod, "status.containerStatuses");
     const json_t *scheduled =
         item_with(workload_at(pod, "status.conditions"), "type", "PodScheduled");
+    const json_t *ready = item_with(workload_at(pod, "status.conditions"), "type", "Ready");
     bool is_waiting = false;
 
+    if (str_eq(workload_text(ready, "status"), "True"))
+        return age_of(ready, "lastTransitionTime") < READING_S;
     if (workload_has_ended(pod) || workload_pod_fails(pod) || workload_was_ready(pod) ||
         str_eq(workload_text(scheduled, "status"), "False"))
         return false;

@@ -68,6 +68,7 @@ const char *workload_unready_since(const json_t *pod);
 int64_t workload_unready_s(const json_t *pod); /* the seconds since then, or 0 and -1 */
 /* It is unready, but has been ready since its node booted. Restarts of containers do not count. */
 bool workload_was_ready(const json_t *pod);
-/* It is unready only because it is new, so that its readiness probes are not due yet. */
+/* It is unready only because it is new, so that its readiness probes are not due yet. Also
+ * true if it has just become ready, because a caller's earlier list may not show that. */
 bool workload_is_warming_up(const json_t *pod);
 const json_t *workload_named(const json_t *list, const char *name); /* or NULL */

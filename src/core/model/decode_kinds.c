@@ -353,6 +353,8 @@ static void finish_pod(struct reader *r, const struct value *doc, struct object 
     if (ready != NULL) {
         o->pod.ready = str_eq(ready->status, "True") ? TRI_TRUE : TRI_FALSE;
         o->pod.ready_changed_ns = ready->changed_ns;
+    } else if (find_condition(d.conditions, d.condition_count, "PodScheduled") != NULL) {
+        o->pod.ready = TRI_FALSE; /* no kubelet has written its status yet */
     }
 }
 
