@@ -129,6 +129,8 @@ def test_the_pods_that_a_pool_cannot_protect_are_named(cluster):
     assert "pool dmz" not in explained()
     forward(cluster, unprotected=["dmz: fir", "home: elm, fir"])
     assert "Pods and those through pool home to Pods on elm, fir" in explained()
+    forward(cluster, unprotected=["dmz: fir", "dmz: elm, fir", "dmz: fi"])
+    assert parts(cluster)["if a node dies"].split(" and those through pool dmz to Pods on ")[1:] == ["elm, fir", "fi"]
     forward(cluster, unprotected=["", *(f"rack{i}: fir" for i in range(9))])
     assert parts(cluster)["if a node dies"].endswith("rack2 to Pods on fir and others")
     forward(cluster, forwarding="no address", unprotected=["dmz: "])

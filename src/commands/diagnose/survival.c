@@ -31,6 +31,38 @@ static bool is_entry_node(const struct plan *p, const struct node_report *r)
     return !r->is_lost && (p->cfg == NULL || !decide_stands_aside(&p->world, r->node));
 }
 
+/* Whether `all` has the pool and every node of `item`. Both have the form "POOL: NODE, NODE". */
+static bool covers(const char *all, const char *item, struct arena *a)
+{
+    const size_t pool_len = strcspn(item, ":");
+    const char *at = strchr(item, ' ');
+
+    if (at == NULL || strncmp(all, item, pool_len + 1) != 0)
+        return false;
+    all = arena_printf(a, "%s,", all + pool_len);
+    for (size_t len; *at != '\0'; at += len + (at[len] == ',')) {
+        len = strcspn(at, ",");
+        if (strstr(all, arena_printf(a, "%.*s,", (int)len, at)) == NULL)
+            return false;
+    }
+    return true;
+}
+
+static bool is_redundant(const struct plan *p, const char *item, struct arena *a)
+{
+    for (size_t i = 0; i < p->reports.whole_count; i++) {
+        const struct node_report *r = &p->reports.items[i];
+
+        for (size_t k = 0; k < r->report.unprotected.count; k++) {
+            const char *other = r->report.unprotected.items[k];
+
+            if (strlen(other) > strlen(item) && covers(other, item, a) && is_entry_node(p, r))
+                return true;
+        }
+    }
+    return false;
+}
+
 /* Appends what the entry nodes cannot protect, in one pool or in all. */
 static void add_unprotected(struct text *t, const struct plan *p, const char *only, struct arena *a)
 {
@@ -43,7 +75,8 @@ static void add_unprotected(struct text *t, const struct plan *p, const char *on
             const char *item = r->report.unprotected.items[k], *nodes = item + strcspn(item, ":");
             const char *pool = arena_strndup(a, item, (size_t)(nodes - item));
 
-            if (string_list_has(&seen, item) || (only != NULL && !str_eq(pool, only)))
+            if (string_list_has(&seen, item) || (only != NULL && !str_eq(pool, only)) ||
+                is_redundant(p, item, a))
                 continue;
             if (seen.count == POOLS_SHOWN) {
                 text_add(t, " and others");
