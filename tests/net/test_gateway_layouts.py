@@ -136,6 +136,7 @@ BARE_POD = f"ip -4 addr flush dev eth4; ip addr add {at(4, POD, 1)} dev lo; ip r
 LAYOUTS = {
     "plain": ("", CASES),
     "a wide static route": ("ip route add 198.18.0.0/23 via 198.18.2.1; ip route add 2001:db8::/47 via 2001:db8:2::1", CASES),
+    "a static route in an unused table": (both("route del {branch}", "route add {branch} via {router} table 100"), CASES),
     "a multipath route": (f"ip route replace {cidr(4, BRANCH)}" + 2 * f" nexthop via {at(4, DMZ, 2)}", CASES),
     "an IPv6 next hop": (f"ip route replace {cidr(4, BRANCH)} via inet6 {at(6, DMZ, 2)}", CASES),
     "no address": (NO_ADDRESS, without("guest", "branch", 83)),
