@@ -169,8 +169,8 @@ static json_t *find_failover(const json_t *changes, size_t at)
         if (apart_ms <= nearest_ms && is_same_failover(kept, other, "began")) {
             move = other;
             nearest_ms = apart_ms;
-        } else if (first == kept && apart_ms <= FAILOVER_SPAN_MS && kept_of(other) > 0 && i < at &&
-                   is_same_failover(kept, other, "kept")) {
+        } else if (first == kept && apart_ms <= (double)FAILOVER_SPAN_MS && kept_of(other) > 0 &&
+                   i < at && is_same_failover(kept, other, "kept")) {
             first = other;
         }
     }
