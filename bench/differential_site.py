@@ -42,6 +42,9 @@ class Site:
         local = [network.host(i) for i in range(20, 26)]
         self.sources = remote + local
         self.net.run("user", "sysctl", "-qw", "net.ipv4.conf.all.arp_announce=2")
+        # A node that has just booted redirects packets for its former Pods to its gateway. The API server would then not reach a new Pod
+        # with such an IP for five minutes.
+        self.net.run("plane", "sysctl", "-qw", *(f"net.ipv4.conf.{link}.accept_redirects=0" for link in ("all", "eth0")))
         network.ip("user", *(f"addr add {ip} dev lo" for ip in remote),
                    *(f"addr add {ip}{network.length} dev eth0" for ip in (self.gateways[0], *local)))
         self.state, self.edge, self.dmz_prefix = State(cluster), edge, "2001:db8:d::" if is_ipv6 else "198.18.100."
