@@ -267,7 +267,7 @@ static void a_flood_of_shadows_is_dropped_while_the_kernel_is_busy(void **state)
 {
     (void)state;
     for (int i = 0; i < 2 * MANY; i++)
-        hear(ENTRY, flow(1, 1));
+        hear(ENTRY, flow((uint32_t)i, (uint16_t)(1 + i)));
     assert_in_range(work(SHADOW_TAG, HANDOFF_UNTRACKED), 1000, MANY);
 }
 
