@@ -122,6 +122,22 @@ static bool has_fresh_token(const struct shadow *s, struct mono now)
     return mono_is_set(s->token_at) && mono_sub(now, s->token_at) < TOKEN_NS;
 }
 
+/* The entry node repeats a message until it gets a reply. On a busy node, the copies would make
+ * every later reply too late. */
+static bool has_message(const struct shadow_work *w, struct shadow_cause c,
+                        const struct handoff_flow *f)
+{
+    for (size_t i = 0; i < w->count; i++) {
+        const struct handoff_flow *old = &w->flows[i];
+
+        if (old->attempt == f->attempt && w->causes[i].peer == c.peer &&
+            w->causes[i].is_claim == c.is_claim && old->fins == f->fins &&
+            handoff_flow_is_same(old, f))
+            return true;
+    }
+    return false;
+}
+
 /* In a claim, the token proves that the entry node has made its entry liberal after this adoption,
  * and that it still had the entry a moment ago. */
 void shadow_pod_on_shadow(struct shadow_pod *p, struct mono now, uint64_t peer,
@@ -148,7 +164,8 @@ void shadow_pod_on_shadow(struct shadow_pod *p, struct mono now, uint64_t peer,
     }
     _Static_assert(SHADOW_GIVE_BACK - SHADOW_VERIFY + 1 == ARRAY_SIZE(p->heard), "one for each");
     p->heard[SHADOW_GIVE_BACK - step].step = step;
-    if (p->heard[SHADOW_GIVE_BACK - step].count < HEARD_MAX)
+    if (p->heard[SHADOW_GIVE_BACK - step].count < HEARD_MAX &&
+        !has_message(&p->heard[SHADOW_GIVE_BACK - step], cause, f))
         shadow_work_add(&p->heard[SHADOW_GIVE_BACK - step], cause, f);
 }
 

@@ -271,6 +271,20 @@ static void a_flood_of_shadows_is_dropped_while_the_kernel_is_busy(void **state)
     assert_in_range(work(SHADOW_TAG, HANDOFF_UNTRACKED), 1000, MANY);
 }
 
+static void a_repeated_message_waits_only_once(void **state)
+{
+    struct handoff_flow closing = flow(1, 1);
+
+    (void)state;
+    closing.fins = FIN_OF_CLIENT;
+    for (int i = 0; i < 5; i++) {
+        hear(ENTRY, flow(1, 1));
+        hear(ENTRY, flow(2, 2));
+        hear(ENTRY, closing);
+    }
+    assert_int_equal(work(SHADOW_TAG, HANDOFF_UNTRACKED), 3);
+}
+
 static void a_full_table_says_so(void **state)
 {
     (void)state;
@@ -737,6 +751,7 @@ int main(void)
         TEST(a_shadow_outlasts_the_listing_of_its_pod_and_its_peers_restart),
         TEST(a_pass_ends_only_the_shadows_of_closed_connections),
         TEST(a_flood_of_shadows_is_dropped_while_the_kernel_is_busy),
+        TEST(a_repeated_message_waits_only_once),
         TEST(a_full_table_says_so),
         TEST(only_the_connections_of_a_dead_peer_are_adopted),
         TEST(a_peer_that_is_back_before_its_turn_keeps_its_connections),
