@@ -173,23 +173,22 @@ struct string_list decide_steering(const struct decide_world *w, const struct de
 {
     CLEANUP(xfreep) struct target *all = NULL;
     struct string_list list = {0};
-    const struct bitset *takers;
+    const struct bitset *best, *takers;
     struct endpoint_sum e;
     size_t count = 0, cap = 0;
 
     if (s->sharing == NULL || !decide_is_local(s))
         return list;
     decide_endpoints(&e, w, s, ENDPOINT_ANY, a);
-    takers = takers_of(s, &e, a);
-    if (bitset_has(takers, node))
+    takers = best = takers_of(s, &e, a);
+    if (bitset_has(best, node))
         return list;
     if (!bitset_has(&e.nodes, node))
         takers = &e.nodes; /* a terminating endpoint elsewhere is better than none */
     for (size_t i = bitset_next(takers, 0); i < takers->size; i = bitset_next(takers, i + 1)) {
         all = array_grow(all, &cap, count + 1, sizeof(*all));
         all[count].name = w->cfg->nodes.items[i];
-        all[count].penalty =
-            2U * !bitset_has(takers_of(s, &e, a), i) + (w->nodes[i].drain != NODE_DRAIN_NO);
+        all[count].penalty = 2U * !bitset_has(best, i) + (w->nodes[i].drain != NODE_DRAIN_NO);
         decide_rank(all[count].rank, all[count].name, s->addrs[0]);
         count++;
     }
