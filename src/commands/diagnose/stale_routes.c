@@ -33,8 +33,7 @@ static bool had_route(const struct view *v, const char *node, const struct peer 
     for (size_t i = 0; i < p->bgp_count; i++) {
         const struct bgp_adv *adv = p->bgp[i];
 
-        if (bitset_has(&adv->nodes, (size_t)index) &&
-            (adv->peers.count == 0 || string_list_has(&adv->peers, peer->name)) &&
+        if (bitset_has(&adv->nodes, (size_t)index) && decide_adv_allows_peer(adv, peer) &&
             service_selected(&adv->service_selectors, &v->service->meta.labels))
             return had_endpoint(v, node);
     }
