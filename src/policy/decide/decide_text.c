@@ -279,7 +279,7 @@ static const char *why_yielded(const struct decide_world *w, const struct decide
     if (!bitset_has(&sum.nodes, node))
         return NULL;
     if (bitset_has(&sum.graded[PODS_HEALTHY], node))
-        return "some of its endpoints do not serve, and all those of another node do";
+        return "some of its endpoints terminate or do not serve, and another node has only serving ones";
     return bitset_has(&sum.ready, node) ||
                    !bitset_meets(decide_best_nodes(&sum, PODS_CLEAN), &sum.ready)
                ? "its endpoints terminate or do not serve yet, and other nodes have serving ones"
