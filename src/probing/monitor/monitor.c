@@ -203,7 +203,8 @@ static enum cause diagnose_with_memory(struct asking *asking, struct observation
     return diagnose(o);
 }
 
-/* Single probes may miss one Pod of many for minutes. A doubt backs off if a Pod only flaps. */
+/* Asks for a hop test, because single probes may miss one Pod of many for minutes. With HINT_DOUBT,
+ * the tests become less frequent if the readiness of a working Pod keeps changing. */
 static void test_failed_pods(struct monitor *m, struct watched *w)
 {
     const bool is_excused = traced_finding(w->traced).cause == CAUSE_STARTING;
