@@ -326,12 +326,9 @@ void unrendered_list_done(struct unrendered_list *list)
     *list = (struct unrendered_list){0};
 }
 
-const char *unrendered_gateway(const struct unrendered_list *list, const struct meta *m)
+bool unrendered_has_placeholder(const struct unrendered_list *list, const char *text)
 {
-    const char *text = list != NULL ? label_find(&m->annotations, ANNOTATION_GATEWAY) : NULL;
-
-    if (text == NULL ||
-        (strstr(text, "${") == NULL && strstr(text, "{{") == NULL && strstr(text, "ENC[") == NULL))
-        return NULL;
-    return text;
+    return list != NULL && text != NULL &&
+           (strstr(text, "${") != NULL || strstr(text, "{{") != NULL ||
+            strstr(text, "ENC[") != NULL);
 }

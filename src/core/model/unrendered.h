@@ -62,6 +62,5 @@ void unrendered_finish(struct unrendered_list *list);
 const struct unrendered *unrendered_find(const struct unrendered_list *list, const char *name);
 /* Is an IPAddressPool among the objects with placeholders? `name` NULL: of any name. */
 bool unrendered_has_pool(const struct unrendered_list *list, const char *name);
-/* The ANNOTATION_GATEWAY of an object, if another tool has yet to fill it in. Otherwise NULL, as it
- * always is without a list. */
-const char *unrendered_gateway(const struct unrendered_list *list, const struct meta *m);
+/* Whether another tool has yet to fill in this text. False if the list or the text is NULL. */
+bool unrendered_has_placeholder(const struct unrendered_list *list, const char *text);

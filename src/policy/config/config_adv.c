@@ -171,7 +171,7 @@ static const int64_t *scores_of(struct subject *s, const struct bitset *eligible
 
 static bool is_steady(struct subject *s)
 {
-    const char *value = label_find(&s->o->meta.annotations, ANNOTATION_PLACEMENT);
+    const char *value = subject_annotation(s, ANNOTATION_PLACEMENT);
 
     if (value != NULL && !str_eq(value, "steady"))
         subject_warn(s, "annotation " ANNOTATION_PLACEMENT " is %s, and has no effect; use steady",
@@ -448,7 +448,7 @@ static void add_peer_names(struct adv_draft *d)
 
 static bool is_by_endpoints(struct subject *s)
 {
-    const char *value = label_find(&s->o->meta.annotations, ANNOTATION_WEIGHT);
+    const char *value = subject_annotation(s, ANNOTATION_WEIGHT);
 
     if (value == NULL || str_eq(value, WEIGHT_BY_ENDPOINTS))
         return value != NULL;

@@ -56,6 +56,13 @@ void subject_warn_annotation(struct subject *s, const char *fmt, ...)
     warnings->items[warnings->count - 1].is_about_annotation = true;
 }
 
+const char *subject_annotation(const struct subject *s, const char *key)
+{
+    const char *value = label_find(&s->o->meta.annotations, key);
+
+    return unrendered_has_placeholder(s->b->in.unrendered, value) ? NULL : value;
+}
+
 const char *config_quote(struct builder *b, const char *s)
 {
     CLEANUP(text_done) struct text t = {0};

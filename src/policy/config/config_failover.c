@@ -109,8 +109,8 @@ void config_add_failover(struct builder *b)
     const struct peer_draft *end = b->peers + b->peer_count;
 
     for (const struct peer_draft *d = b->peers; d < end; d++) {
-        const char *value = label_find(&d->o->meta.annotations, ANNOTATION_FAILOVER);
         struct subject s = {.b = b, .o = d->o, .wrapper = ""};
+        const char *value = subject_annotation(&s, ANNOTATION_FAILOVER);
 
         if (value != NULL && !is_annotated(d))
             subject_warn(&s,

@@ -57,6 +57,9 @@ PRINTF_LIKE(2, 3) void subject_warn(struct subject *s, const char *fmt, ...);
  */
 PRINTF_LIKE(2, 3) void subject_warn_annotation(struct subject *s, const char *fmt, ...);
 
+/* NULL if the annotation is absent, or has a placeholder that another tool will replace. */
+const char *subject_annotation(const struct subject *s, const char *key);
+
 /* Quotes like Go's %q; the result is in the scratch arena. */
 const char *config_quote(struct builder *b, const char *s);
 

@@ -2,7 +2,6 @@
 /* Reads ANNOTATION_GATEWAY of the L2Advertisements. A fault only keeps it from having an effect. */
 #include "config/config_int.h"
 #include "model/annotations.h"
-#include "model/unrendered.h"
 
 #include <string.h>
 
@@ -60,10 +59,8 @@ static const char *read_item(struct builder *b, struct l2_adv *adv, const char *
 static void read_annotation(struct builder *b, size_t index, struct l2_adv *adv)
 {
     struct subject s = subject_of(b, index);
-    const char *rest = label_find(&s.o->meta.annotations, ANNOTATION_GATEWAY);
+    const char *rest = subject_annotation(&s, ANNOTATION_GATEWAY);
 
-    if (unrendered_gateway(b->in.unrendered, &s.o->meta) != NULL)
-        return;
     while (rest != NULL && adv->gateway_fault == NULL) {
         const size_t len = strcspn(rest, ",");
         const char *fault = read_item(b, adv, arena_trimmed(b->scratch, rest, len));

@@ -332,7 +332,7 @@ static void add_bfd(struct subject *s, struct peer *p)
 /* Replies of a peer in a VRF follow the routes of that VRF. */
 static void add_return(struct subject *s, struct peer *p)
 {
-    const char *value = label_find(&s->o->meta.annotations, ANNOTATION_RETURN);
+    const char *value = subject_annotation(s, ANNOTATION_RETURN);
 
     if (value == NULL)
         return;

@@ -437,7 +437,7 @@ static void add_host_addresses(struct subject *s, struct pool *p)
 
 static void add_allowed_ports(struct subject *s, struct pool *p)
 {
-    const char *value = label_find(&s->o->meta.annotations, ANNOTATION_HOST_PORTS);
+    const char *value = subject_annotation(s, ANNOTATION_HOST_PORTS);
 
     if (value != NULL && !port_ranges_parse(&p->allowed_ports, value, s->b->arena))
         subject_fault(s,
@@ -568,15 +568,16 @@ static void add_reserved(struct subject *s, struct pool *p)
     while ((entry = next_entry(s->b, &at)) != NULL) {
         struct reservation *r = &all[p->reserved_count];
 
-        if (*entry != '\0' && parse_entry(s, r, entry) && follow_prefix(p, r) &&
-            may_reserve(s, p, &seen, r))
+        if (*entry == '\0' || unrendered_has_placeholder(s->b->in.unrendered, entry))
+            continue;
+        if (parse_entry(s, r, entry) && follow_prefix(p, r) && may_reserve(s, p, &seen, r))
             p->reserved_count++;
     }
 }
 
 static void add_keep(struct subject *s, struct pool *p)
 {
-    const char *value = label_find(&s->o->meta.annotations, ANNOTATION_KEEP);
+    const char *value = subject_annotation(s, ANNOTATION_KEEP);
 
     if (value == NULL || (duration_parse(&p->keep_ns, value) && p->keep_ns >= 0))
         return;
@@ -600,7 +601,7 @@ static enum in_use in_use_of(struct subject *s)
 {
     static const char *const words[] = {
         [IN_USE_WARN] = "warn", [IN_USE_HOLD] = "hold", [IN_USE_IGNORE] = "ignore"};
-    const char *value = label_find(&s->o->meta.annotations, ANNOTATION_IN_USE);
+    const char *value = subject_annotation(s, ANNOTATION_IN_USE);
 
     if (value == NULL)
         return IN_USE_DEFAULT;

@@ -2,6 +2,8 @@
 /* A gateway applies to the whole pool, whichever nodes and Services its advertisement selects. */
 #include "plan/gateway_loss.h"
 
+#include "model/annotations.h"
+
 static bool has_advertisement(const struct pool *p, const char *name)
 {
     for (size_t i = 0; i < p->l2_count; i++) {
@@ -15,7 +17,8 @@ static bool has_placeholder(const struct plan *p, const char *name)
 {
     const struct object *o = store_find(p->store, OBJ_L2_ADVERTISEMENT, p->namespace, name);
 
-    return o != NULL && unrendered_gateway(p->unrendered, &o->meta) != NULL;
+    return o != NULL && unrendered_has_placeholder(
+                            p->unrendered, label_find(&o->meta.annotations, ANNOTATION_GATEWAY));
 }
 
 /* A different gateway of another advertisement that the pool had before serves another link. */

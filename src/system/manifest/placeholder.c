@@ -37,7 +37,7 @@ enum skip_reason placeholder_in(const json_t *value)
     return found;
 }
 
-/* Considers MetalLB's annotations, and the one that replaces the addresses of a pool. Those of
+/* Considers MetalLB's annotations, and those that replace an address in the spec. Those of
  * other programs may contain templates. */
 static enum skip_reason mark_in_annotations(const json_t *annotations)
 {
@@ -47,7 +47,9 @@ static enum skip_reason mark_in_annotations(const json_t *annotations)
     json_object_foreach((json_t *)(uintptr_t)annotations, key, value)
     {
         if ((strncmp(key, "metallb.", strlen("metallb.")) == 0 ||
-             str_eq(key, ANNOTATION_FROM_NODES)) &&
+             str_eq(key, ANNOTATION_FROM_NODES) || str_eq(key, ANNOTATION_PEER_FROM) ||
+             str_eq(key, ANNOTATION_SOURCE_FROM) || str_eq(key, ANNOTATION_PREFIX_FROM) ||
+             str_eq(key, ANNOTATION_PREFIX)) &&
             placeholder_in(value) != SKIP_NONE)
             return placeholder_in(value);
     }

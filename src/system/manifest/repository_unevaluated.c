@@ -4,7 +4,6 @@
 #include "manifest/manifest_documents.h"
 #include "manifest/placeholder.h"
 #include "manifest/repository_int.h"
-#include "model/annotations.h"
 #include "model/decode.h"
 
 #include <string.h>
@@ -185,25 +184,32 @@ static void digest_values(struct repository *r, struct unrendered *u, const stru
     }
 }
 
-/* The rest of such an advertisement is evaluated, since the gateway affects no IP or election. */
-static void note_unknown_gateway(struct repository *r, const json_t *doc)
+/* The object is evaluated without these annotations, so a change of their values must be noticed.
+ */
+static void note_unknown_annotations(struct repository *r, const json_t *doc)
 {
     const json_t *metadata = json_object_get(doc, "metadata");
-    const json_t *value =
-        json_object_get(json_object_get(metadata, "annotations"), ANNOTATION_GATEWAY);
+    const char *key;
+    json_t *value;
 
-    if (json_is_string(value) && placeholder_in(value) != SKIP_NONE && manifest_is_config(doc))
-        repository_note_template(r,
-                                 arena_printf(r->arena, "The gateway of %s %s",
-                                              json_member_text(doc, "kind"),
-                                              json_member_text(metadata, "name")),
-                                 json_string_value(value), json_string_length(value));
+    if (!manifest_is_config(doc))
+        return;
+    json_object_foreach(json_object_get(metadata, "annotations"), key, value)
+    {
+        if (strstr(key, "steellb.io/") == key && json_is_string(value) &&
+            placeholder_in(value) != SKIP_NONE)
+            repository_note_template(r,
+                                     arena_printf(r->arena, "The annotation %s of %s %s", key,
+                                                  json_member_text(doc, "kind"),
+                                                  json_member_text(metadata, "name")),
+                                     json_string_value(value), json_string_length(value));
+    }
 }
 
 void repository_digest_templates(struct repository *r)
 {
     for (size_t i = 0; i < r->document_count; i++)
-        note_unknown_gateway(r, r->documents[i].json);
+        note_unknown_annotations(r, r->documents[i].json);
     MAP_EACH (&r->templates, e) {
         CLEANUP(map_done) struct map names = {0};
         struct unrendered *u = repository_note_unevaluated(r, e->key);
