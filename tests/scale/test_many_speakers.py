@@ -4,6 +4,7 @@
 The test needs both cores of a small machine for several minutes.
 """
 import contextlib
+import itertools
 import resource
 import socket
 import time
@@ -31,6 +32,7 @@ class Cluster(Crowd):
     def __init__(self, net, stack, nodes=NODES, services=SERVICES):
         super().__init__(net, nodes)
         self.stack, self.listeners, self.began = stack, [], time.monotonic()
+        self.ports = itertools.count(10000)
         net.run("lan", "sysctl", "-qew", "net.bridge.bridge-nf-call-iptables=0")
         with InNamespace(net._name("plane")):
             self.api = ApiServer((str(PLANE), 8001))
@@ -85,10 +87,13 @@ class Cluster(Crowd):
         return {ip: name for ip, (name,) in owners.items()}
 
     def connect(self, ip):
+        """Each client has its own port. If two used one port for different IPs, a node's NAT could change the second one's."""
         with InNamespace(self.net._name("client")):
-            client = socket.create_connection((ip, 80), PATIENCE)
+            client = socket.create_connection((ip, 80), PATIENCE, ("", next(self.ports)))
         while True:  # an earlier client may have left a connection behind
-            server, source = readable(self.listeners, PATIENCE)[0].accept()
+            ready = readable([client, *self.listeners], PATIENCE)
+            assert ready and client not in ready, f"the connection to {ip} was {'closed' if ready else 'not accepted'}: {client}"
+            server, source = ready[0].accept()
             if source == client.getsockname():
                 server.settimeout(PATIENCE)
                 return client, server
