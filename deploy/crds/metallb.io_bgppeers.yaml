@@ -205,7 +205,7 @@ spec:
                 - internal
                 - external
               peerAddress:
-                description: Address of the peer. Set either this or interface.
+                description: Address of the peer. Set this, interface, or the annotation steellb.io/peer-from.
                 type: string
               interface:
                 description: >-
@@ -307,7 +307,7 @@ spec:
               enableGracefulRestart:
                 description: >-
                   Requests the peer to keep the routes for some time when the session ends, for example during a restart
-                  of the speaker. Cannot be changed later.
+                  of the speaker. To change the value, remove the field first.
                 type: boolean
                 x-kubernetes-validations:
                 - rule: self == oldSelf

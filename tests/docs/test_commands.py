@@ -38,7 +38,7 @@ PLACES = {
         ("Build a release yourself", "WebAssembly", "Building in a container", "The static web UI", "Signatures"), ELSEWHERE),
     "docs/upgrade.md": {
         # tests/release/test_nodes.py
-        **dict.fromkeys(("From which release", "With the chart", "Roll back the chart", "With the single manifest"), ELSEWHERE),
+        **dict.fromkeys(("Check the installed version", "With the chart", "Helm rollback", "With the single manifest"), ELSEWHERE),
         "With Kustomize": "bare desk",
         "The Debian package": "source desk",
         "The control-plane VIP": "servers cp1",

@@ -91,7 +91,7 @@ def test_all_links_work_in_a_browser(site, url, browser):
 @pytest.mark.parametrize(("query", "place"), [
     ("asPathPrepend", "crds.html"), ("passiveMode", "crds.html"), ("NO_COLOR", "commands/steellb.html"),
     ("steellb drain", "commands/steellb-drain.html"), ("--drain-delay", "commands/steellb-speaker.html"),
-    ("--respawn", "commands/steellb-run.html")])
+    ("--respawn", "commands/steellb-run.html"), ("Idle timeout", "connections.html"), ("Migrate", "upgrade-from-metallb.html")])
 def test_the_search_finds_fields_and_options(url, browser, query, place):
     browser.open(url + "index.html")
     browser.click(".md-search__input")

@@ -226,8 +226,8 @@ def test_upgrade_by_the_chart(site, commit):
     site.lab.plane.create_namespace(NAMESPACE, {"pod-security.kubernetes.io/enforce": "privileged"})
     site.run("helm", "install", "metallb", earlier.deploy_of(commit) / "chart" / "steellb", "--namespace", NAMESPACE,
              "--set", "image.repository=" + site.repository)
-    check_there_and_back(site, commit, "metallb-", lambda: site.follow("With the chart"), lambda: site.follow("Roll back the chart"))
-    assert "\ncommit " + commit in site.follow("From which release")
+    check_there_and_back(site, commit, "metallb-", lambda: site.follow("With the chart"), lambda: site.follow("Helm rollback"))
+    assert "\ncommit " + commit in site.follow("Check the installed version")
 
 
 @pytest.mark.parametrize("commit", ["1a29b0bf", "3bb6b941", "6248495e", "5d5c8abd", "a522f3e0", "50a9457"])
@@ -235,8 +235,8 @@ def test_upgrade_from_a_packaged_chart(site, commit):
     site.push(commit)
     chart = bundles.chart(site.folder, site.repository, earlier.VERSIONS[commit], source=earlier.deploy_of(commit) / "chart" / "steellb")
     site.run("helm", "install", "metallb", chart, "--namespace", NAMESPACE, "--create-namespace")
-    check_there_and_back(site, commit, "metallb-", lambda: site.follow("With the chart"), lambda: site.follow("Roll back the chart"))
-    assert "\ncommit " + commit in site.follow("From which release")
+    check_there_and_back(site, commit, "metallb-", lambda: site.follow("With the chart"), lambda: site.follow("Helm rollback"))
+    assert "\ncommit " + commit in site.follow("Check the installed version")
 
 
 def test_upgrade_by_the_one_file(site):
