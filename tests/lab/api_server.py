@@ -12,6 +12,7 @@ import json
 import re
 import socketserver
 import threading
+import time
 import urllib.parse
 
 KINDS = {"services": "Service", "nodes": "Node", "endpointslices": "EndpointSlice"}
@@ -37,15 +38,17 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.answer(status, {"kind": "Status", "apiVersion": "v1", "status": "Failure", "reason": reason, "code": status,
                              "message": message})
 
-    def watch(self, resource, since):
+    def watch(self, resource, since, seconds):
         self.send_response(200)
         self.send_header("Content-Type", "application/json")
         self.send_header("Transfer-Encoding", "chunked")
         self.end_headers()
-        for event in self.server.events(resource, since):
+        for event in self.server.events(resource, since, seconds):
             line = json.dumps(event).encode() + b"\n"
             self.wfile.write(b"%x\r\n%s\r\n" % (len(line), line))
-        self.close_connection = True
+        self.close_connection = self.server.has_ended
+        if not self.close_connection:
+            self.wfile.write(b"0\r\n\r\n")
 
     def do_GET(self):
         self.server.authorizations.add(self.headers.get("Authorization"))
@@ -60,7 +63,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.refuse(422, "Invalid", 'ListOptions.meta.k8s.io "" is invalid: sendInitialEvents: Forbidden: sendInitialEvents is '
                         "forbidden for watch unless the WatchList feature gate is enabled")
         elif query.get("watch") in ("1", "true"):
-            self.watch(found[2], int(query.get("resourceVersion") or 0))
+            self.watch(found[2], int(query.get("resourceVersion") or 0), int(query.get("timeoutSeconds", 3600)))
         else:
             self.answer(200, self.server.list(found[2]))
 
@@ -133,12 +136,12 @@ class ApiServer(Server):
             return {"apiVersion": first["apiVersion"], "kind": first["kind"] + "List",
                     "metadata": {"resourceVersion": str(self.version)}, "items": items}
 
-    def events(self, resource, since):
-        """Yields watch events until the server is shut down."""
-        at = 0
-        while not self.has_ended:
+    def events(self, resource, since, seconds):
+        """Yields watch events for that long, or until the server is shut down."""
+        at, end = 0, time.monotonic() + seconds
+        while not self.has_ended and time.monotonic() < end:
             with self.changed:
-                self.changed.wait_for(lambda: len(self.log) > at or self.has_ended)
+                self.changed.wait_for(lambda: len(self.log) > at or self.has_ended, end - time.monotonic())
                 new, at = self.log[at:], len(self.log)
             for version, of, kind, o in new:
                 if of == resource and version > since:
