@@ -66,12 +66,13 @@ class Crowd:
     def path(self, name, end):
         return os.path.join(self.net.folder, f"{name}.{end}")
 
-    def start(self, name, *flags):
+    def start(self, name, *flags, nice=10, **options):
         with open(self.path(name, "log"), "ab") as log:
             self.programs[name] = self.net.popen(
-                name, "nice", "-n", "10", binary(), "speaker", "--namespace", NAMESPACE, "--node-name", name, "--port=0",
+                name, "nice", "-n", str(nice), binary(), "speaker", "--namespace", NAMESPACE, "--node-name", name, "--port=0",
                 "--health-probe-port=0", "--control-socket", self.path(name, "sock"), "--ml-bindaddr", self.nodes[name], "--ml-labels",
-                ",".join("%s=%s" % label for label in LABELS.items()), *flags, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=ENV)
+                ",".join("%s=%s" % label for label in LABELS.items()), *flags, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=ENV,
+                **options)
 
     def kill(self, name):
         """Sends SIGKILL, so there is no leave message."""

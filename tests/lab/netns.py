@@ -233,7 +233,7 @@ class Net:
     def popen(self, ns, *argv, **options):
         """Starts a process in its own group; stop() or cleanup() terminates it."""
         options.setdefault("env", ENV)
-        p = subprocess.Popen(self.command(ns, *argv), start_new_session=True, **options)
+        p = subprocess.Popen(self.command(ns, *argv), start_new_session="process_group" not in options, **options)
         self.processes.append(p)
         return p
 

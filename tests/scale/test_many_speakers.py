@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """130 real speakers with the chart's default features in one subnet. Connection forwarding is limited to 128 of them.
 
-The test needs both cores of a small machine for several minutes.
+The test needs both cores of a small machine for up to half an hour.
 """
 import contextlib
 import itertools
+import os
+import pathlib
 import resource
 import socket
 import time
@@ -31,6 +33,8 @@ class Cluster(Crowd):
 
     def __init__(self, net, stack, nodes=NODES, services=SERVICES):
         super().__init__(net, nodes)
+        os.nice(-10)  # the API server runs in this process, and must keep up with all speakers
+        stack.callback(os.nice, 10)
         self.stack, self.listeners, self.began = stack, [], time.monotonic()
         self.ports = itertools.count(10000)
         net.run("lan", "sysctl", "-qew", "net.bridge.bridge-nf-call-iptables=0")
@@ -57,9 +61,19 @@ class Cluster(Crowd):
         with contextlib.suppress(OSError, ValueError):  # it is starting
             return ask(self.path(name, "sock"))
 
+    def put_gossip_first(self, pid):
+        """Gives a speaker's rules process only spare CPU time. On real nodes, it cannot take that of the other speakers."""
+        [child] = until(lambda: pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split(), PATIENCE, "the rules process")
+        os.sched_setscheduler(int(child), os.SCHED_IDLE, os.sched_param(0))  # new threads inherit this
+        for thread in os.listdir(f"/proc/{child}/task"):
+            os.sched_setscheduler(int(thread), os.SCHED_IDLE, os.sched_param(0))
+
     def add(self, *names):
         for name in names:
-            self.start(name, "--kubeconfig", f"{self.net.folder}/kubeconfig", "--forward-connections", "--avoid-dead-nodes")
+            self.start(name, "--kubeconfig", f"{self.net.folder}/kubeconfig", "--forward-connections", "--avoid-dead-nodes",
+                       nice=20, process_group=0)  # after setsid(), Linux would give each speaker an equal share despite `nice`
+        for name in names:
+            self.put_gossip_first(self.programs[name].pid)
         for name in names:
             until(lambda name=name: self.members(name) >= set(self.programs), PATIENCE, f"{name} has joined", step=0.1)
 
@@ -79,6 +93,12 @@ class Cluster(Crowd):
             until(lambda name=name: (s := self.status(name)) and s["connectionForwarding"]["active"] and
                   verified(s["connectionForwarding"]) == len(self.programs) - 1, PATIENCE, f"{name} forwards to all others", step=0.5)
         self.tell("all forward")
+
+    def until_rules_answer(self):
+        """A speaker exits if its rules process gets no CPU time for two minutes."""
+        for name in self.programs:
+            until(lambda name=name: (s := self.status(name)) and "rules process" not in s["connectionForwarding"].get("reason", ""),
+                  PATIENCE, f"the rules process of {name}", step=0.5)
 
     def until_served(self):
         """Returns the owner of each IP. On a busy machine, it need not be the first choice."""
@@ -147,11 +167,13 @@ def test_scale_up_failover_and_rolling_restart():
         cluster.check_new_connections(cluster.addresses)
         net.run("lan", "ip", "link", "set", port, "up")
         cluster.add(victim)
+        cluster.until_rules_answer()
 
         for at in range(0, NODES, UNAVAILABLE):
             cluster.restart(*list(cluster.nodes)[at:at + UNAVAILABLE])
             cluster.check_new_connections(cluster.addresses)
             cluster.tell(f"{at + UNAVAILABLE} have restarted")
+            cluster.until_rules_answer()
         cluster.until_met()
         cluster.until_served()
         cluster.check_new_connections(cluster.addresses)
