@@ -92,12 +92,12 @@ def rules_process(pid):
     return until(find, PATIENCE, "the rules process")
 
 
-def only_child(pid):
+def only_child(pid, timeout=PATIENCE):
     """Waits until the process has a child, which must be the only one; returns its PID."""
     def found():
         with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as f:
             return f.read().split()
-    [child] = until(found, PATIENCE, f"a child of process {pid}")
+    [child] = until(found, timeout, f"a child of process {pid}")
     return int(child)
 
 

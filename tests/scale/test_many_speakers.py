@@ -6,7 +6,6 @@ The test needs both cores of a small machine for up to half an hour.
 import contextlib
 import itertools
 import os
-import pathlib
 import resource
 import socket
 import time
@@ -19,6 +18,7 @@ from lab.crowd import PATIENCE, PLANE, Crowd
 from lab.folder import ask, node
 from lab.forwarding import broken, readable, verified
 from lab.netns import InNamespace, until
+from lab.programs import only_child
 
 pytestmark = [pytest.mark.release,
               pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))]
@@ -63,8 +63,8 @@ class Cluster(Crowd):
 
     def put_gossip_first(self, pid):
         """Gives a speaker's rules process only spare CPU time. On real nodes, it cannot take that of the other speakers."""
-        [child] = until(lambda: pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split(), PATIENCE, "the rules process")
-        os.sched_setscheduler(int(child), os.SCHED_IDLE, os.sched_param(0))  # new threads inherit this
+        child = only_child(pid, PATIENCE)
+        os.sched_setscheduler(child, os.SCHED_IDLE, os.sched_param(0))  # new threads inherit this
         for thread in os.listdir(f"/proc/{child}/task"):
             os.sched_setscheduler(int(thread), os.SCHED_IDLE, os.sched_param(0))
 
