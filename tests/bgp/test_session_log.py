@@ -32,5 +32,6 @@ def test_a_deleted_peer():
             s.until_peer("router", lambda p: p["state"] == "Established")
             s.put()
             s.until_log("sessionDown")
+            s.until_log("notificationSent")
             closing = [line for line in s.log().splitlines() if "sessionDown" in line or "notificationSent" in line]
     assert len(closing) == 2 and not any("warn" in line.lower() for line in closing), closing
