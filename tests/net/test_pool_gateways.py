@@ -130,7 +130,8 @@ def test_systemd_networkd(site):
     site.start()
     site.until_members("oak")
     site.ip("lan", "link set oak down")
-    until(lambda: "198.18.0.1" not in site.ip("oak", "route show table all"), PATIENCE, "the loss of the routes")
+    # The kernel deletes the link's routes with its last address. The speaker may restore its own before we can see that.
+    until(lambda: "inet " not in site.ip("oak", "address show eth0"), PATIENCE, "the loss of the address")
     site.ip("lan", "link set oak up")
     until_served(site)
 
