@@ -50,7 +50,7 @@ def test_run_answers(box, tmp_path):
         container = box.run("/steellb", "run", "-f", "/etc/steellb", "--node-name", "oak", user=0, capabilities=["NET_RAW"],
                             namespace=net._name("oak"), mounts=[("/etc/steellb", state.path), ("/run", None)])
         wire = lan.Wire(net)
-        container.until(lambda: wire.repliers(VIP) == {netns.mac_bytes(net.mac("oak", "eth0"))}, f"{VIP} is answered")
+        container.until(lambda: wire.poll_replier(VIP) == netns.mac_bytes(net.mac("oak", "eth0")), f"{VIP} is answered")
         check_confined(container, 0, NET_RAW)
         assert container.stop() == 0, container.log()
 

@@ -157,14 +157,16 @@ class Wire:
     def repliers(self, ip):
         return self.repliers_of([ip])[ip]
 
+    def poll_replier(self, ip):
+        """Sends an ARP request without waiting. Returns the hardware address that has answered it or an earlier request, or None."""
+        self.ear.socket.send(request(self.mac, ip))
+        return next((source for to, source, op, sender, _ in map(arp_fields, self.ear.frames())
+                     if op == 2 and to == self.mac and sender == ip), None)
+
     def first_replier(self, ip):
         """Asks until a reply comes. For a process without a control socket, of which repliers() cannot tell when it has replied."""
-        def replier():
-            self.ear.socket.send(request(self.mac, ip))
-            return next((source for to, source, op, sender, _ in map(arp_fields, self.ear.frames())
-                         if op == 2 and to == self.mac and sender == ip), None)
         self.ear.frames()
-        return until(replier, PATIENCE, f"a reply for {ip}")
+        return until(lambda: self.poll_replier(ip), PATIENCE, f"a reply for {ip}")
 
     def until_repliers(self, ip, want):
         try:

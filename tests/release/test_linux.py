@@ -208,7 +208,7 @@ def test_answers_without_modules_of_the_host(net, root, tmp_path):
                "--control-socket=/socket"]
     process = Program("run", [*map(str, root.command), "run", *options], tmp_path / "log", net=net, ns="oak").start()
     wire = lan.Wire(net)
-    process.until(lambda: wire.repliers(VIP) == {netns.mac_bytes(net.mac("oak", "eth0"))}, f"{VIP} is answered")
+    process.until(lambda: wire.poll_replier(VIP) == netns.mac_bytes(net.mac("oak", "eth0")), f"{VIP} is answered")
     with open(f"/proc/{process.pid()}/status", encoding="utf-8") as status:
         assert "Uid:\t4242\t" in status.read()
     assert process.stop() == 0, process.log()
