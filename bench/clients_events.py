@@ -175,8 +175,8 @@ def in_turn(cluster: Cluster, meter: Meter, node: str) -> None:
         node = neighbor_of(cluster, node)
 
 
-def death(cluster: Cluster, meter: Meter, node: str) -> None:
-    with contextlib.ExitStack() as fault, meter.measure(DEATH, node, wait_s=PROTECTED_S):
+def death(cluster: Cluster, meter: Meter, node: str, title: str = DEATH) -> None:
+    with contextlib.ExitStack() as fault, meter.measure(title, node, wait_s=PROTECTED_S):
         fault.enter_context(cluster.network.silenced(node))
         wait(lambda: not all(map(is_running, cluster.pods())), "Kubernetes notices the failure")
         time.sleep(SPREAD_S)
@@ -418,6 +418,7 @@ GROUPS = {
                "lone-bridge": Event(lone_bridge, Layout(1, is_split=True))},
     "outages": {"blip": Event(blip),
                 "death": Event(death),
+                "death-in-pair": Event(functools.partial(death, title="one of two nodes dies"), Layout(2)),
                 "death-med": Event(death_with_med),
                 "maintenance": Event(maintenance, needs_kube_proxy=True),
                 "uplink": Event(functools.partial(client_link, keeps_carrier=False), SPLIT),
