@@ -29,7 +29,7 @@ PLACES = {
         "Change a chart value": "bare desk",
         "With kustomize": "bare desk",
         "The kubectl plugin": "bare desk",
-        "Metrics": "bare desk",
+        "Prometheus metrics and Grafana": "bare desk",
         "Uninstall": "bare desk",
         "What stays behind": ELSEWHERE,  # test_uninstall.py
     },
@@ -77,7 +77,7 @@ PLACES = {
         "Check sessions and routes": "installed desk",
         "On the router": "installed router",
     },
-    "docs/bgp-recipes.md": dict.fromkeys(("Passwords", "Communities"), OFFLINE),
+    "docs/bgp-recipes.md": dict.fromkeys(("BGP passwords", "Communities"), OFFLINE),
     "docs/readiness.md": {"Check a Service": OFFLINE},
     "docs/without-a-cluster.md": {
         **dict.fromkeys(("The manifest directory", "One node", "Where the traffic goes", "Pin the assigned IPs", "Several nodes"),
@@ -94,10 +94,10 @@ PLACES = {
     "docs/control-plane-from.md": dict.fromkeys(("From kube-vip or keepalived", "keepalived on dedicated hosts"), "servers cp1"),
     "docs/manifests-in-git.md": {"Manifests in Git": "alone oak"},
     "docs/troubleshooting.md": {
-        **dict.fromkeys(("Troubleshooting", "A Service has no address", "A Service has an address that no node announces",
+        **dict.fromkeys(("Troubleshooting", "The external IP is pending", "A Service has an address that no node announces",
                          "Why did an address move?", "An address moves back and forth", "A BGP session is not established",
                          "An object is refused, or has no effect", "Will this edit move an address?"), "installed desk"),
-        "A client gets no answer": "installed client",
+        "A Service is unreachable": "installed client",
         **dict.fromkeys(("Collect logs", "Change the log level", "Capture packets"), ELSEWHERE),  # tests/nodes/test_pods.py
     },
     "docs/security.md": {"RBAC permissions": "installed desk"},
