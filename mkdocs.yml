@@ -89,7 +89,8 @@ theme:
 
 plugins:
   - search:
-      separator: '[\s\-,:/.()="]+' # A search for netAdmin also finds speaker.netAdmin.
+      # Punctuation is not a part of a word, so netAdmin finds speaker.netAdmin, and pending finds <pending>.
+      separator: '[\s\-,:;/.()="?!\[\]{}]+'
 
 markdown_extensions:
   - toc:

@@ -102,6 +102,23 @@ def test_the_search_finds_fields_and_options(url, browser, query, place):
     browser.until_text(query, "article")
 
 
+@pytest.mark.parametrize(("query", "place"), [
+    ("client ip", "services.html"), ("service unreachable", "troubleshooting.html"), ("external ip pending", "troubleshooting.html"),
+    ("requirements", "networks.html"), ("how do I reboot a node?", "maintenance.html")])
+def test_the_first_result_answers_a_common_question(url, browser, query, place):
+    def first():
+        return browser.script('return document.querySelector(".md-search-result__item a")?.href ?? ""')
+
+    browser.open(url + "index.html")
+    browser.click(".md-search__input")
+    browser.until_text("Type to start searching", ".md-search-result__meta")
+    # The query arrives at once, so that the results for a part of it cannot pass the test.
+    browser.script('document.querySelector(".md-search__input").value = arguments[0]', query[:-1])
+    browser.press(query[-1])
+    browser.until(first, "a result")
+    assert first().startswith(url + place)
+
+
 def test_the_command_reference_has_every_word_of_the_man_pages(site):
     def words(html):
         return collections.Counter(re.findall(r"\w+", re.sub(r"<[^>]*>|&#?\w+;", " ", html).lower()))
