@@ -15,6 +15,14 @@ def test_leans_on_another(tmp_path):
     assert "base/a.h alone, gcc:" in output and "base/a.h alone, clang:" in output
 
 
+def test_an_earlier_header_does_not_hide_a_missing_include(tmp_path):
+    write(tmp_path, {"src/core/base/a.h": "/* x */\n#pragma once\n#include <stdint.h>\n",
+                     "src/core/base/b.h": "/* x */\n#pragma once\nuint8_t b(void);\n"})
+    status, output = check("headers", tmp_path)
+    assert status == 1
+    assert "base/b.h alone, gcc:" in output and "base/b.h alone, clang:" in output and "base/a.h" not in output
+
+
 def test_warns(tmp_path):
     write(tmp_path, {"src/core/base/a.h": "/* x */\n#pragma once\nint a();\n"})
     assert check("headers", tmp_path)[0] == 1
