@@ -113,6 +113,13 @@ def test_whether_connections_would_survive(cluster, of_oak, text):
     assert f"if a node dies, open connections {text}" in " ".join(cluster.ask("explain", "web", "-v").out.split())
 
 
+def test_explain_gives_a_verdict_while_the_configuration_is_invalid(cluster):
+    forward(cluster)
+    cluster.api.put("bgppeers", bgp_peer("tor", "192.0.2.254", bfdProfile="missing"))
+    result = cluster.ask("explain", "web")
+    assert result.status in (0, 1) and "default/web is announced" in result.out
+
+
 def test_survival_needs_forwarding_and_includes_return_paths(cluster):
     forward(cluster, forwarding="no link")
     assert parts(cluster)["if a node dies"].endswith("may not survive: forwarding is not active")

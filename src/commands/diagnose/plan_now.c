@@ -349,7 +349,7 @@ static void explain_forwarding(struct plan_steps *h, const struct view *v, struc
         }
         is_active = true;
     }
-    if (!is_active)
+    if (!is_active || v->plan->cfg == NULL)
         return;
     /* The rules of a previous speaker answer test packets for some minutes. */
     blocker = decide_features(&v->plan->world).blockers[FEATURE_FORWARDING];
