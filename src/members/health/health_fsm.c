@@ -165,6 +165,8 @@ bool peer_health_update(struct peer_health *p, struct mono now, enum speaker_evi
                    : speaker == SPEAKER_UNREACHABLE ? PEER_UNREACHABLE
                                                     : PEER_HEALTHY;
         p->next_probe = (struct mono){0};
+        if (before.speaker >= SPEAKER_LEFT || !mono_is_set(p->came))
+            p->came = now;
     } else if (before.speaker < SPEAKER_LEFT) {
         lose_speaker(p, now, speaker);
     } else {

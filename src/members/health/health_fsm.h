@@ -126,6 +126,7 @@ enum speaker_evidence {
 struct peer_health {
     enum peer_state state;
     enum speaker_evidence speaker;
+    struct mono came;       /* when its speaker was first heard, or returned */
     struct mono gone;       /* when its speaker went */
     struct mono answered;   /* the last answer of its kernel */
     struct mono next_probe; /* unset: it has a speaker */

@@ -115,6 +115,11 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
         p = add_host(f, &h->host);
     if (p == NULL)
         return false;
+    /* Without a name, it had no membership either. So it may have returned just now. */
+    if (p->node[0] == '\0' && p->member == RELAY_MEMBER_ALIVE) {
+        p->member_since = now;
+        p->needs_test = true;
+    }
     memcpy(p->node, h->node, sizeof(p->node));
     p->is_blocked = h->is_blocked;
     p->hears_leaving = h->hears_leaving;

@@ -6,7 +6,6 @@
 #define GIVE_UP_OFF_NS (150 * NS_PER_MS) /* the membership has already probed it for a second */
 #define DOUBT_NS (2 * NS_PER_SEC)        /* on a full link, a peer can seem dead for a moment */
 #define SETTLED_NS (2 * NS_PER_SEC)      /* the other nodes have tested it by then */
-#define UNTESTED_NS (10 * NS_PER_SEC)    /* an adoption needs no test, so neither does its end */
 #define UDP_WAIT_NS (3 * NS_PER_SEC)
 #define FLAP_NS (60 * NS_PER_SEC)
 
@@ -16,7 +15,7 @@ struct relay_verdict relay_judge(const struct relay_peer *p, struct mono now)
     const bool is_alive = p->member == RELAY_MEMBER_ALIVE, is_dead = p->member == RELAY_MEMBER_DEAD;
     const bool answers = p->silent_ns < SUSPECT_NS && !mono_before(p->passed, p->member_since);
     const bool is_back = is_alive && !p->is_cut_off &&
-                         age_ns >= (p->is_verified && answers ? SETTLED_NS : UNTESTED_NS);
+                         age_ns >= (p->is_verified && answers ? SETTLED_NS : RELAY_UNTESTED_NS);
     const bool is_trusted = p->node[0] != '\0' && !p->is_cut_off && !p->shuts_down &&
                             (is_alive || p->member == RELAY_MEMBER_LEFT || age_ns < DOUBT_NS);
     const bool flaps = mono_is_set(p->revived) && mono_sub(now, p->revived) < FLAP_NS;

@@ -4,6 +4,8 @@
 
 #include "relay/relay_fsm.h"
 
+#define RELAY_UNTESTED_NS (10 * NS_PER_SEC) /* an adoption needs no test, nor does its end */
+
 /* For the connections that have entered through it. Among several links, the last value wins. */
 enum shadow_health {
     SHADOW_PEER_ALIVE,   /* it gets them back */

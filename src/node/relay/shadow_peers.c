@@ -50,13 +50,15 @@ bool shadow_peers_read(struct shadow_peers *p, const struct peer_states *states,
         for (const struct relay_peer *peer = f->peers; peer < f->peers + f->count; peer++)
             add(p, handoff_id_of(peer->node), peer, now);
     }
-    /* The links forget a node that sends no hellos. */
+    /* The links forget a node that sends no hellos, and its claims can overtake its first one. */
     MAP_EACH (&states->peers, e) {
         const struct known_node *n = e->value;
         const bool is_dead = n->health.state == PEER_DEAD;
         const enum relay_member member = is_dead ? RELAY_MEMBER_DEAD : RELAY_MEMBER_NO_SPEAKER;
+        const bool awaits_hello = mono_sub(now, n->health.came) < RELAY_UNTESTED_NS &&
+                                  index_of(p, handoff_id_of(n->name)) == p->count;
 
-        if (n->is_watched && (is_dead || n->health.state == PEER_SPEAKER_DOWN))
+        if (n->is_watched && (is_dead || n->health.state == PEER_SPEAKER_DOWN || awaits_hello))
             add(p, handoff_id_of(n->name),
                 &(struct relay_peer){.member = member, .shadow_epoch = 1}, now);
     }

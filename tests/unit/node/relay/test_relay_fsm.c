@@ -619,6 +619,41 @@ static void each_kind_of_peer_has_its_verdict(void **state)
     }
 }
 
+static enum shadow_health health_of(struct rig *r, const char *node)
+{
+    struct relay_peer p = *relay_fsm_find(&r->fsm, node);
+
+    p.shadow_epoch = 1;
+    return relay_judge(&p, r->fsm.read).health;
+}
+
+/* Its name is unknown after our restart, and after a change of our link. */
+static void a_peer_gets_no_connections_back_just_after_its_first_hello(void **state)
+{
+    CLEANUP(xfreep) struct rig *r = with_three_peers();
+
+    (void)state;
+    for (int restarts = 0; restarts < 2; restarts++) {
+        if (restarts) {
+            const int64_t now_ns = r->fsm.read.ns;
+
+            memset(&r->fsm, 0, sizeof(r->fsm));
+            one_round(r, now_ns, NULL);
+        } else {
+            relay_fsm_on_link(&r->fsm);
+        }
+        seconds(r, 12, NULL);
+        (void)hello(r, 'a', 'a', 'a');
+        assert_int_equal(health_of(r, "a"), SHADOW_PEER_UNSURE);
+        seconds(r, 1, NULL);
+        assert_int_equal(health_of(r, "a"), SHADOW_PEER_UNSURE);
+        seconds(r, 1, NULL);
+        assert_int_equal(health_of(r, "a"), SHADOW_PEER_ALIVE);
+        (void)hello(r, 'a', 'a', 'a');
+        assert_int_equal(health_of(r, "a"), SHADOW_PEER_ALIVE);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -648,6 +683,7 @@ int main(void)
         cmocka_unit_test(each_hello_during_an_adoption_extends_the_hold),
         cmocka_unit_test(the_rules_change_when_a_peer_begins_to_share_closes),
         cmocka_unit_test(each_kind_of_peer_has_its_verdict),
+        cmocka_unit_test(a_peer_gets_no_connections_back_just_after_its_first_hello),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -214,6 +214,25 @@ static void a_peer_is_alive_once_it_has_been_back_and_passed_a_test_on_each_link
     }
 }
 
+static void a_peer_that_has_sent_no_hello_is_alive_only_after_the_time_for_tests(void **state)
+{
+    (void)state;
+    lab.link[0].fsm.count = lab.link[1].fsm.count = 1;
+    lab.fir.is_watched = true;
+    (void)peer_health_update(&lab.fir.health, mono_add(NOW, -9 * NS_PER_SEC), SPEAKER_HEARD,
+                             &SELF_HEALTH_INIT);
+    assert_int_equal(health_of_fir(), SHADOW_PEER_UNSURE);
+    assert_false(is_keeper(FIR));
+    lab.fir.health.came.ns -= NS_PER_SEC;
+    assert_int_equal(health_of_fir(), SHADOW_PEER_ALIVE);
+
+    (void)peer_health_update(&lab.fir.health, NOW, SPEAKER_MISSED, &SELF_HEALTH_INIT);
+    (void)peer_health_update(&lab.fir.health, NOW, SPEAKER_HEARD, &SELF_HEALTH_INIT);
+    assert_int_equal(health_of_fir(), SHADOW_PEER_UNSURE);
+    lab.link[0].fsm.count = NODES; /* a link that knows it decides */
+    assert_int_equal(health_of_fir(), SHADOW_PEER_ALIVE);
+}
+
 static void a_crash_is_no_death(void **state)
 {
     (void)state;
@@ -261,6 +280,7 @@ int main(void)
         TEST(a_shutdown_counts_as_a_death_but_a_restart_does_not),
         TEST(lost_entries_count_as_a_death_while_the_peer_says_so),
         TEST(a_peer_is_alive_once_it_has_been_back_and_passed_a_test_on_each_link),
+        TEST(a_peer_that_has_sent_no_hello_is_alive_only_after_the_time_for_tests),
         TEST(a_crash_is_no_death),
         TEST(a_dead_peer_without_the_feature_keeps_its_connections),
         TEST(a_keeper_that_the_links_forget_is_reported_once),
