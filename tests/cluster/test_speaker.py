@@ -296,6 +296,19 @@ def test_configuration_errors(plane, speakers, peers, text):
     until_state(plane, "oak", "Invalid", text)
 
 
+def test_an_unusable_secret_is_a_key_of_the_report(plane, speakers):
+    def named():
+        state = plane.admin.find("ConfigurationState", "speaker-oak", NAMESPACE) or {}
+        return [json.loads(c["message"]).get("unusableSecretOf")
+                for c in state.get("status", {}).get("conditions", ()) if c["type"] == "steellb.io/Report"]
+    configure(plane, ["oak"])
+    plane.admin.create(bgp_peer("tor", passwordSecret={"name": "missing"}))
+    speakers.start("oak", gossip=False)
+    until(lambda: named() == ["tor"], PATIENCE, "the report names the peer")
+    plane.admin.delete("BGPPeer", "tor", NAMESPACE)
+    until(lambda: named() == [None], PATIENCE, "the report names no peer")
+
+
 def test_announced_address_keeps_its_pool(plane, speakers):
     configure(plane, ["oak"])
     assign(plane, nodes=["oak"])

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Input: a text that a speaker of an earlier release reports. */
-#include "diagnose/earlier_report.h"
+#include "model/earlier_report.h"
 
 #include "base/mem.h"
 #include "fuzz.h"

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rules of steellb.io/gateway on one node, and its faults. test_return_paths.py tests that connections survive."""
 import itertools
+import json
 import os
 import re
 import socket
@@ -16,6 +17,7 @@ from lab.forwarding import VIPS, broken
 from lab.netns import InNamespace, until
 from lab.saved_rules import own_tables, tables_after_boot
 from lab.second_link import DESK, FAR, SecondLink, annotated, unheard
+from test_edge_nodes import KeepsReports
 
 NETWORKD = "/lib/systemd/systemd-networkd"
 
@@ -218,17 +220,28 @@ def test_a_link_local_gateway(site):
 @pytest.mark.parametrize(("gateway", "length"), [("198.18.0.77", 15), ("2001:db8::77", 64)])
 def test_a_gateway_that_is_missing_comes_and_dies(site, gateway, length):
     """No client sends anything. The kernel's trust in a neighbor is shortened from 30 s."""
+    site.api.RequestHandlerClass = KeepsReports
     site.net.run("oak", "sysctl", "-qw", *(f"net.ipv{v}.neigh.eth0.base_reachable_time_ms=5000" for v in (4, 6)))
     site.use_gateways(gateway)
     site.start()
     until_event(site, "gatewayUnusable", "the gateway does not answer on eth0", gateway)
+    until_reported(site, (gateway, True))
     lan.address(site.net, "client", "eth0", f"{gateway}/{length}")
     until(lambda: "does not answer" not in str(site.whole_status("oak")), PATIENCE, "the end of the warning")
     site.ip("client", f"addr del {gateway}/{length} dev eth0")
     until(lambda: "does not answer" in str(site.whole_status("oak")), 2 * PATIENCE, "the warning", 0.5)
 
 
+def until_reported(site, *faults):
+    def is_reported():
+        state = site.api.objects.get(("configurationstates", NAMESPACE, "speaker-oak"), {})
+        return faults == tuple((f["gateway"], f["failure"]) for c in state.get("status", {}).get("conditions", ())
+                               if c["type"] == "steellb.io/Report" for f in json.loads(c["message"]).get("gateways", ()))
+    until(is_reported, PATIENCE, f"the report has {faults}")
+
+
 def test_faults(site):
+    site.api.RequestHandlerClass = KeepsReports
     site.start()
     site.until_members("oak")
     until(lambda: site.whole_status("oak")["announcing"], PATIENCE, "the announcement")
@@ -238,6 +251,7 @@ def test_faults(site):
         site.use_gateways(value)
         until_event(site, reason, words)
         assert "1791" not in site.rules("oak") and site.whole_status("oak")["announcing"]
+    until_reported(site, (site.at["oak"][0], False))
     site.use_gateways()
     until_served(site)
     site.net.run("oak", "sysctl", "-qw", "net.ipv4.conf.eth0.rp_filter=1")

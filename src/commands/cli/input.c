@@ -136,16 +136,14 @@ static struct plan_options options_of_cluster(const struct input *in,
 static const char *reported_secret_error(struct store *s, const struct object *peer)
 {
     struct object_list states = store_list(s, OBJ_CONFIGURATION_STATE);
-    CLEANUP(xfreep) char *mark = xasprintf(CONFIG_SECRET_ERROR, peer->meta.name);
 
     for (size_t i = 0; i < states.count; i++) {
-        const char *error = states.items[i]->configuration_state.error_summary;
         const char *name = label_find(&states.items[i]->meta.labels, LABEL_STATE_NODE);
         const struct object *node = name != NULL ? store_find(s, OBJ_NODE, "", name) : NULL;
 
-        if (!str_empty(error) && strstr(error, mark) != NULL &&
+        if (reported_blames_secret(states.items[i], peer->meta.name) &&
             (node == NULL || !node->node.is_silent))
-            return error;
+            return states.items[i]->configuration_state.error_summary;
     }
     return NULL;
 }

@@ -1,6 +1,5 @@
 lib_diagnose = static_library('diagnose',
   files(
-    'earlier_report.c',
     'feature_text.c',
     'last_failover.c',
     'node_steps.c',

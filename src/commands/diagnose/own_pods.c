@@ -65,7 +65,7 @@ static const char *reason_of(const json_t *pod, struct arena *a)
     const char *problem = pod != NULL ? workload_pod_problem(pod, a) : NULL;
     const char *log = workload_text(status, "state.terminated.message"), *error;
 
-    if (problem == NULL || str_eq(problem, "is not ready"))
+    if (problem == NULL || str_eq(problem, WORKLOAD_NOT_READY))
         return NULL;
     error =
         last_error(*log != '\0' ? log : workload_text(status, "lastState.terminated.message"), a);

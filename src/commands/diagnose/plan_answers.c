@@ -3,9 +3,9 @@
 
 #include "base/text.h"
 #include "decide/decide_asker.h"
-#include "diagnose/earlier_report.h"
 #include "diagnose/plan_hops.h"
 #include "diagnose/plan_unready.h"
+#include "model/earlier_report.h"
 #include "model/service_parts.h"
 #include "plan/plan_gateways.h"
 

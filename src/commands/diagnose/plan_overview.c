@@ -4,10 +4,10 @@
 #include "base/text.h"
 #include "decide/decide.h"
 #include "decide/decide_rivals.h"
-#include "diagnose/earlier_report.h"
 #include "diagnose/feature_text.h"
 #include "diagnose/own_pods.h"
 #include "diagnose/survival.h"
+#include "model/earlier_report.h"
 #include "plan/plan_nodes.h"
 
 #include <inttypes.h>
@@ -235,6 +235,15 @@ static const char *features_text(const struct plan *p, struct arena *a)
     return t.len > 0 ? arena_strdup(a, text_str(&t)) : "supported by all speakers";
 }
 
+static bool awaits_peer(const struct node_reports *all, const struct speaker_report *r)
+{
+    for (size_t i = 0; r->awaits_peer == TRI_ABSENT && i < all->whole_count; i++) {
+        if (earlier_report_blames_node(r->forwarding_obstacle, all->items[i].node))
+            return true;
+    }
+    return r->awaits_peer == TRI_TRUE;
+}
+
 /* One node's fault gives all nodes a reason, but only its own reason has the remedy. */
 static const struct node_report *forwarding_culprit(const struct plan *p)
 {
@@ -248,9 +257,7 @@ static const struct node_report *forwarding_culprit(const struct plan *p)
         if (r->is_lost || (reason != NULL && *reason == '\0') ||
             decide_stands_aside(&p->world, r->node))
             continue;
-        if (reason == NULL ||
-            !(r->report.awaits_peer != TRI_ABSENT ? r->report.awaits_peer == TRI_TRUE
-                                                  : earlier_report_blames_a_node(reports, reason)))
+        if (reason == NULL || !awaits_peer(reports, &r->report))
             return r;
         first = first != NULL ? first : r;
     }

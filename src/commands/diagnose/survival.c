@@ -4,8 +4,6 @@
 #include "base/text.h"
 #include "decide/decide_rivals.h"
 
-#include <string.h>
-
 #define SUBJECT "open connections "
 #define INACTIVE "may not survive: forwarding is not active"
 
@@ -19,7 +17,7 @@ struct survival {
 /* Why connections that enter through the node, or end at its Pods, would break; or NULL. */
 static const char *obstacle_on(const struct speaker_report *r)
 {
-    if (r->forwarding_obstacle != NULL && strstr(r->forwarding_obstacle, "kube-dummy-if") != NULL)
+    if (r->has_kube_router)
         return "kube-router is the Service proxy";
     if (r->proxy == PROXY_IPVS)
         return "kube-proxy uses IPVS";
@@ -31,32 +29,23 @@ static bool is_entry_node(const struct plan *p, const struct node_report *r)
     return !r->is_lost && (p->cfg == NULL || !decide_stands_aside(&p->world, r->node));
 }
 
-/* Whether `all` has the pool and every node of `item`. Both have the form "POOL: NODE, NODE". */
-static bool covers(const char *all, const char *item, struct arena *a)
+/* Whether `all` has the pool and every node of `item`, and further nodes. */
+static bool covers(const struct unprotected *all, const struct unprotected *item)
 {
-    const size_t pool_len = strcspn(item, ":");
-    const char *at = strchr(item, ' ');
+    bool has_each = str_eq(all->pool, item->pool) && item->nodes.count > 0 && item->more == 0;
 
-    if (at == NULL || strncmp(all, item, pool_len + 1) != 0)
-        return false;
-    all = arena_printf(a, "%s,", all + pool_len);
-    for (size_t len; *at != '\0'; at += len + (at[len] == ',')) {
-        len = strcspn(at, ",");
-        if (strstr(all, arena_printf(a, "%.*s,", (int)len, at)) == NULL)
-            return false;
-    }
-    return true;
+    for (size_t i = 0; has_each && i < item->nodes.count; i++)
+        has_each = string_list_has(&all->nodes, item->nodes.items[i]);
+    return has_each && all->nodes.count + all->more > item->nodes.count;
 }
 
-static bool is_redundant(const struct plan *p, const char *item, struct arena *a)
+static bool is_redundant(const struct plan *p, const struct unprotected *item)
 {
     for (size_t i = 0; i < p->reports.whole_count; i++) {
         const struct node_report *r = &p->reports.items[i];
 
-        for (size_t k = 0; k < r->report.unprotected.count; k++) {
-            const char *other = r->report.unprotected.items[k];
-
-            if (strlen(other) > strlen(item) && covers(other, item, a) && is_entry_node(p, r))
+        for (size_t k = 0; k < r->report.unprotected_count; k++) {
+            if (covers(&r->report.unprotected[k], item) && is_entry_node(p, r))
                 return true;
         }
     }
@@ -71,21 +60,21 @@ static void add_unprotected(struct text *t, const struct plan *p, const char *on
     for (size_t i = 0; i < p->reports.whole_count; i++) {
         const struct node_report *r = &p->reports.items[i];
 
-        for (size_t k = 0; k < r->report.unprotected.count && is_entry_node(p, r); k++) {
-            const char *item = r->report.unprotected.items[k], *nodes = item + strcspn(item, ":");
-            const char *pool = arena_strndup(a, item, (size_t)(nodes - item));
+        for (size_t k = 0; k < r->report.unprotected_count && is_entry_node(p, r); k++) {
+            const struct unprotected *u = &r->report.unprotected[k];
+            const char *item =
+                arena_printf(a, "%s%s%s", u->pool, u->nodes.count > 0 ? " to Pods on " : "",
+                             unprotected_nodes_text(u, a));
 
-            if (string_list_has(&seen, item) || (only != NULL && !str_eq(pool, only)) ||
-                is_redundant(p, item, a))
+            if (string_list_has(&seen, item) || (only != NULL && !str_eq(u->pool, only)) ||
+                is_redundant(p, u))
                 continue;
             if (seen.count == POOLS_SHOWN) {
                 text_add(t, " and others");
                 return;
             }
             seen.items[seen.count++] = item;
-            nodes += strspn(nodes, ": ");
-            text_printf(t, "%sthose through pool %s%s%s", t->len > 0 ? " and " : "", pool,
-                        *nodes != '\0' ? " to Pods on " : "", nodes);
+            text_printf(t, "%sthose through pool %s", t->len > 0 ? " and " : "", item);
         }
     }
 }

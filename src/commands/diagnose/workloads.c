@@ -392,7 +392,7 @@ const char *workload_pod_problem(const json_t *pod, struct arena *a)
                                      workload_at(pod, "spec.containers"), a);
     if (problem == NULL && *workload_text(ready, "message") != '\0')
         return arena_printf(a, "is not ready (%s)", workload_text(ready, "message"));
-    return problem != NULL ? problem : "is not ready";
+    return problem != NULL ? problem : WORKLOAD_NOT_READY;
 }
 
 bool workload_has_ended(const json_t *pod)

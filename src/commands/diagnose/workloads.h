@@ -54,6 +54,7 @@ bool workload_is_restricted(const json_t *pod, const json_t *policy);
 bool workload_admits_all(const json_t *policy, const json_t *pod, const struct service_port *port);
 /* Why the Pod is not ready, as in "cannot be scheduled (...)", or NULL if it is ready. */
 const char *workload_pod_problem(const json_t *pod, struct arena *a);
+#define WORKLOAD_NOT_READY "is not ready" /* its result if the Pod gives no reason */
 /* Whether a container crashes or cannot start, so that waiting does not help. */
 bool workload_pod_fails(const json_t *pod);
 /* It is being deleted, or its containers will not run again. */

@@ -13,6 +13,7 @@ struct fault {
     char *file;                    /* owned; where the object is defined, or NULL */
     unsigned line;
     bool is_about_annotation; /* set by config, for an invalid annotation of a pool */
+    bool is_about_secret;     /* set by config, for the unusable Secret of a BGPPeer */
     bool is_unannounced;      /* set by plan: no node announces the Service */
 };
 

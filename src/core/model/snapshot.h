@@ -58,9 +58,9 @@ struct l2_adv {
     bool is_steady;                         /* ANNOTATION_PLACEMENT */
     struct string_list interfaces;          /* empty: all */
     struct selector_list service_selectors; /* sorted by text; empty: all Services */
-    const int64_t *scores;     /* by node index; NULL when no eligible node is preferred */
-    struct ip gateways[2];     /* ANNOTATION_GATEWAY, for IPv4 and IPv6; or IP_NONE */
-    const char *gateway_fault; /* why that annotation has no effect, as "cause; remedy"; or NULL */
+    const int64_t *scores; /* by node index; NULL when no eligible node is preferred */
+    struct ip gateways[2]; /* ANNOTATION_GATEWAY, for IPv4 and IPv6; or IP_NONE */
+    const char *gateway_fault, *gateway_remedy; /* why that annotation has no effect, or NULL */
 };
 
 struct bgp_adv {

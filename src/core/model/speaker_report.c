@@ -2,6 +2,7 @@
 #include "model/speaker_report.h"
 
 #include "base/text.h"
+#include "model/earlier_report.h"
 #include "model/finding_json.h"
 #include "model/json_text.h"
 
@@ -11,6 +12,39 @@
 /* Bytes of SPEAKER_REPORT_MAX for each value, beside the history; the rest is for the keys. */
 enum { TEXT_ROOM = 300, STRINGS_ROOM = 800, SESSIONS_ROOM = 1500, FINDINGS_ROOM = 15000 };
 enum { FORWARDING_ROOM = 700 }; /* that text can have the name of a node and two IPs */
+
+enum { OBJECTS_ROOM = 3 * STRINGS_ROOM }; /* for the facts of as many items as their texts allow */
+enum { FORMAT = 2 };
+
+static const char *const end_kinds[] = {
+    [SESSION_END_SENT] = "sent", [SESSION_END_RECEIVED] = "received"};
+
+json_t *session_end_json(struct session_end end)
+{
+    return end.kind == SESSION_END_OTHER
+               ? NULL
+               : json_pack("{s:s, s:i}", "kind", end_kinds[end.kind], "code", end.code);
+}
+
+struct session_end session_end_decode(const json_t *o)
+{
+    size_t kind = ARRAY_SIZE(end_kinds) - 1;
+
+    while (kind > 0 && !str_eq(end_kinds[kind], json_member_text(o, "kind")))
+        kind--;
+    return (struct session_end){(enum session_end_kind)kind,
+                                (uint16_t)json_member_number(o, "code", UINT16_MAX)};
+}
+
+const char *unprotected_nodes_text(const struct unprotected *u, struct arena *a)
+{
+    CLEANUP(text_done) struct text t = {0};
+
+    if (u->more == 0)
+        return problem_names(u->nodes.items, u->nodes.count, a);
+    text_add_names(&t, u->nodes.items, u->nodes.count);
+    return arena_printf(a, "%s and %zu more", text_str(&t), u->more);
+}
 
 /* --- encoding: item by item, since a tree of all would take ten times the memory --- */
 
@@ -47,13 +81,14 @@ static void add_findings(struct text *t, const struct speaker_report *r)
 
 static void add_sessions(struct text *t, const struct speaker_report *r)
 {
-    size_t end = t->len + SESSIONS_ROOM, i = 0;
+    size_t end = t->len + OBJECTS_ROOM, i = 0;
 
     text_add(t, ",\"sessionsDown\":[");
     while (i < r->session_down_count &&
            add_take(t, i > 0 ? "," : "",
-                    json_pack("{s:o, s:o}", "peer", json_text(r->sessions_down[i].peer), "why",
-                              json_text(r->sessions_down[i].why)),
+                    json_pack("{s:o, s:o, s:o*}", "peer", json_text(r->sessions_down[i].peer),
+                              "why", json_text(r->sessions_down[i].why), "end",
+                              session_end_json(r->sessions_down[i].end)),
                     end))
         i++;
     text_add(t, "]");
@@ -138,6 +173,66 @@ static void add_strings(struct text *t, const char *key, const struct string_lis
     text_add(t, "]");
 }
 
+static void add_gateways(struct text *t, const struct speaker_report *r, struct arena *a)
+{
+    struct string_list texts = {.items = arena_calloc(a, r->gateway_fault_count, sizeof(char *))};
+    const size_t end = t->len + OBJECTS_ROOM;
+
+    text_add(t, ",\"gateways\":[");
+    for (const struct gateway_fault *f = r->gateway_faults; texts.count < r->gateway_fault_count;
+         f++) {
+        if (!add_take(t, texts.count > 0 ? "," : "",
+                      json_pack("{s:o, s:o, s:b, s:o, s:o}", "advertisement",
+                                json_text(f->advertisement), "gateway", ip_json(f->gateway),
+                                "failure", f->is_failure, "cause", json_text(f->cause), "remedy",
+                                json_text(f->remedy)),
+                      end))
+            break;
+        texts.items[texts.count++] =
+            arena_printf(a, "%s: %s; %s", f->advertisement, f->cause, f->remedy);
+    }
+    text_add(t, "]");
+    add_strings(t, "gatewayFaults", &texts);
+}
+
+static void add_unprotected(struct text *t, const struct speaker_report *r, struct arena *a)
+{
+    struct string_list texts = {.items = arena_calloc(a, r->unprotected_count, sizeof(char *))};
+    const size_t end = t->len + OBJECTS_ROOM;
+
+    text_add(t, ",\"unprotectedPools\":[");
+    for (const struct unprotected *u = r->unprotected; texts.count < r->unprotected_count; u++) {
+        json_t *nodes = u->nodes.count > 0 ? json_array() : NULL;
+
+        for (size_t i = 0; i < u->nodes.count; i++)
+            json_array_append_new(nodes, json_text(u->nodes.items[i]));
+        if (!add_take(t, texts.count > 0 ? "," : "",
+                      json_pack("{s:o, s:o*, s:o*}", "pool", json_text(u->pool), "nodes", nodes,
+                                "more", u->more > 0 ? json_integer((json_int_t)u->more) : NULL),
+                      end))
+            break;
+        texts.items[texts.count++] =
+            arena_printf(a, "%s: %s", u->pool, unprotected_nodes_text(u, a));
+    }
+    text_add(t, "]");
+    add_strings(t, "unprotected", &texts);
+}
+
+/* The facts that earlier releases report only in their texts. */
+static void add_facts(struct text *t, const struct speaker_report *r)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+
+    text_printf(t, ",\"format\":%d%s", FORMAT, r->has_kube_router ? ",\"kubeRouter\":true" : "");
+    if (r->unusable_secret_of != NULL)
+        (void)add_take(t, ",\"unusableSecretOf\":", json_text(r->unusable_secret_of),
+                       t->len + TEXT_ROOM);
+    if (r->gateway_fault_count > 0)
+        add_gateways(t, r, a);
+    if (r->unprotected_count > 0)
+        add_unprotected(t, r, a);
+}
+
 char *speaker_report_encode(const struct speaker_report *r)
 {
     struct text t = {0};
@@ -181,8 +276,6 @@ char *speaker_report_encode(const struct speaker_report *r)
         add_strings(&t, "undiverted", &r->undiverted);
     if (r->unsteered.count > 0)
         add_strings(&t, "unsteered", &r->unsteered);
-    if (r->unprotected.count > 0)
-        add_strings(&t, "unprotected", &r->unprotected);
     if (r->no_carrier.count > 0)
         add_strings(&t, "noCarrier", &r->no_carrier);
     if (r->last_resort.count > 0)
@@ -191,8 +284,6 @@ char *speaker_report_encode(const struct speaker_report *r)
         add_unreachable(&t, r);
     if (r->proxies.count > 0)
         add_strings(&t, "proxyArp", &r->proxies);
-    if (r->gateway_faults.count > 0)
-        add_strings(&t, "gatewayFaults", &r->gateway_faults);
     if (r->lacks.count > 0)
         add_strings(&t, "lacks", &r->lacks);
     if (r->refuse_v4.count > 0)
@@ -205,9 +296,11 @@ char *speaker_report_encode(const struct speaker_report *r)
         add_sessions(&t, r);
     if (r->resolved_count > 0)
         add_resolved(&t, r);
+    add_facts(&t, r);
     add_survival(&t, r);
     add_findings(&t, r);
-    if (r->history != NULL && strlen(r->history) <= SPEAKER_HISTORY_MAX)
+    if (r->history != NULL && strlen(r->history) <= SPEAKER_HISTORY_MAX &&
+        t.len + strlen(r->history) + strlen(",\"history\":}") <= SPEAKER_REPORT_MAX)
         text_printf(&t, ",\"history\":%s", r->history);
     text_add(&t, "}");
     return text_take(&t);
@@ -230,7 +323,8 @@ static struct string_list strings_of(const json_t *o, const char *key, struct ar
     return list;
 }
 
-static void decode_sessions(struct speaker_report *r, const json_t *list, struct arena *a)
+static void decode_sessions(struct speaker_report *r, const json_t *list, bool is_earlier,
+                            struct arena *a)
 {
     struct session_down *all = arena_calloc(a, json_array_size(list), sizeof(*all));
     const json_t *item;
@@ -240,6 +334,8 @@ static void decode_sessions(struct speaker_report *r, const json_t *list, struct
     {
         all[i].peer = copy_of(json_object_get(item, "peer"), "", a);
         all[i].why = copy_of(json_object_get(item, "why"), "", a);
+        all[i].end = is_earlier ? earlier_report_session_end(all[i].why)
+                                : session_end_decode(json_object_get(item, "end"));
     }
     r->sessions_down = all;
     r->session_down_count = json_array_size(list);
@@ -327,11 +423,9 @@ static void decode_lists(struct speaker_report *r, const json_t *o, struct arena
     r->avoided = strings_of(o, "avoided", a);
     r->undiverted = strings_of(o, "undiverted", a);
     r->unsteered = strings_of(o, "unsteered", a);
-    r->unprotected = strings_of(o, "unprotected", a);
     r->no_carrier = strings_of(o, "noCarrier", a);
     r->last_resort = strings_of(o, "lastResort", a);
     r->proxies = strings_of(o, "proxyArp", a);
-    r->gateway_faults = strings_of(o, "gatewayFaults", a);
     r->lacks = strings_of(o, "lacks", a);
     list = json_object_get(o, "history");
     if (json_is_array(list)) {
@@ -339,6 +433,32 @@ static void decode_lists(struct speaker_report *r, const json_t *o, struct arena
 
         r->history = arena_strdup(a, history);
     }
+}
+
+static void decode_facts(struct speaker_report *r, const json_t *o, struct arena *a)
+{
+    const json_t *gateways = json_object_get(o, "gateways"),
+                 *pools = json_object_get(o, "unprotectedPools"), *item;
+    struct gateway_fault *faults = arena_calloc(a, json_array_size(gateways), sizeof(*faults));
+    struct unprotected *unprotected = arena_calloc(a, json_array_size(pools), sizeof(*unprotected));
+    size_t i;
+
+    json_array_foreach(gateways, i, item) faults[r->gateway_fault_count++] = (struct gateway_fault){
+        .advertisement = copy_of(json_object_get(item, "advertisement"), "", a),
+        .cause = copy_of(json_object_get(item, "cause"), "", a),
+        .remedy = copy_of(json_object_get(item, "remedy"), "", a),
+        .gateway = ip_of(item, "gateway"),
+        .is_failure = json_is_true(json_object_get(item, "failure")),
+    };
+    json_array_foreach(pools, i, item) unprotected[r->unprotected_count++] = (struct unprotected){
+        .pool = copy_of(json_object_get(item, "pool"), "", a),
+        .nodes = strings_of(item, "nodes", a),
+        .more = json_member_number(item, "more", UINT16_MAX),
+    };
+    r->gateway_faults = faults;
+    r->unprotected = unprotected;
+    r->has_kube_router = json_is_true(json_object_get(o, "kubeRouter"));
+    r->unusable_secret_of = copy_of(json_object_get(o, "unusableSecretOf"), NULL, a);
 }
 
 static enum proxy_mode proxy_mode_of(const json_t *ipvs)
@@ -351,6 +471,7 @@ static enum proxy_mode proxy_mode_of(const json_t *ipvs)
 bool speaker_report_decode(struct speaker_report *ret, const char *text, struct arena *a)
 {
     json_t *o = json_loads(text, 0, NULL);
+    const bool is_earlier = json_member_number(o, "format", UINT16_MAX) < FORMAT;
     bool is_report = json_is_object(o);
 
     *ret = (struct speaker_report){
@@ -377,29 +498,13 @@ bool speaker_report_decode(struct speaker_report *ret, const char *text, struct 
     decode_lists(ret, o, a);
     decode_failovers(ret, json_object_get(o, "failovers"), a);
     decode_unreachable(ret, json_object_get(o, "unreachable"), a);
-    decode_sessions(ret, json_object_get(o, "sessionsDown"), a);
+    decode_sessions(ret, json_object_get(o, "sessionsDown"), is_earlier, a);
     decode_resolved(ret, json_object_get(o, "resolved"), a);
+    if (is_earlier)
+        earlier_report_complete(ret, strings_of(o, "gatewayFaults", a),
+                                strings_of(o, "unprotected", a), a);
+    else
+        decode_facts(ret, o, a);
     json_decref(o);
     return is_report;
-}
-
-struct speaker_report speaker_report_of_silent(const char *text, struct arena *a)
-{
-    struct finding *all = arena_calloc(a, strlen(text) / sizeof("a/b ::") + 1, sizeof(*all));
-    struct speaker_report r = {.pod_uid = "", .findings = all};
-
-    for (size_t len; *text != '\0'; text += len + (text[len] == '\n')) {
-        char *line = arena_strndup(a, text, len = strcspn(text, "\n")), *blank = strchr(line, ' ');
-        struct finding f = {.service = line, .cause = CAUSE_SILENT};
-
-        if (blank == NULL || blank - line < 3 || !ip_parse(&f.ip, blank + 1))
-            continue;
-        *blank = '\0';
-        f.text = arena_printf(
-            a,
-            "a speaker of an earlier release gets no answer from %s; its Event names the part that fails",
-            blank + 1);
-        all[r.finding_count++] = f;
-    }
-    return r;
 }

@@ -3,19 +3,22 @@
  * What a speaker knows and no other object shows, for users who may only read the cluster. It is
  * the message of a condition of the speaker's ConfigurationState, in JSON:
  *
- *     {"pod": UID, "version": "0.1.0 (69b23d92c1a4)", "probeIntervalMs": 30000,
+ *     {"format": 2, "pod": UID, "version": "0.1.0 (69b23d92c1a4)", "probeIntervalMs": 30000,
  *      "unreached": ["192.0.2.12"], "fastDetection": "", "noCarrier": ["192.0.2.0/24", "eth1"],
- *      "proxyArp": ["02:00:00:00:00:01"], "sessionsDown": [{"peer": "tor", "why": "..."}],
+ *      "proxyArp": ["02:00:00:00:00:01"], "kubeRouter": true, "unusableSecretOf": "tor",
+ *      "sessionsDown": [{"peer": "tor", "why": "...", "end": {"kind": "received", "code": 514}}],
  *      "unreachable": [{"network": "192.0.2.240/32", "port": 80}], "keptOut": true,
  *      "lastResort": ["eth1"], "left": ["192.0.2.13"], "otherKey": true,
  *      "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle": "...", "forwarding": "",
  *      "awaitsPeer": true, "protection": "", "slowTimeoutMs": 3000,
- *      "unprotected": ["dmz: ash, fir", "public: "],
+ *      "unprotectedPools": [{"pool": "dmz", "nodes": ["ash"], "more": 5}, {"pool": "public"}],
  *      "failovers": [{"node": "elm", "by": "oak", "timeMs": 1797861727000, "silent": true,
  *                     "silentMs": 400, "addresses": 2, "connections": 48, "partial": false}],
  *      "diversionObstacle": "...", "avoided": ["fir"], "undiverted": ["default/media"],
  *      "unsteered": ["default/mail"], "steeringObstacle": "...",
- *      "gatewayFaults": ["dmz: CAUSE; REMEDY"],
+ *      "gateways": [{"advertisement": "dmz", "gateway": "203.0.113.1", "failure": true,
+ *                    "cause": "...", "remedy": "..."}],
+ *      "gatewayFaults": ["dmz: CAUSE; REMEDY"], "unprotected": ["dmz: ash and 5 more", "public: "],
  *      "refuseIPv4": [], "refuseIPv6": ["tor"], "withoutBFD": ["tor"], "ipvs": false,
  *      "resolved": [{"peer": "tor", "address": "192.0.2.1", "source": "192.0.2.11", "asn": 64512}],
  *      "findings": [{"service": "default/web", "address": "192.0.2.240", "port": 80,
@@ -24,6 +27,9 @@
  *
  * The controller has the condition only while it lacks a permission: {"pod": UID, "lacks": [TEXT]}.
  * Readers skip keys and causes that they do not know.
+ *
+ * Texts are for people. A fact that a verdict needs gets a key. "gatewayFaults" and "unprotected"
+ * repeat two keys as text for earlier releases, whose own reports have no "format".
  */
 #pragma once
 
@@ -32,6 +38,7 @@
 #include "base/mem.h"
 #include "model/finding.h"
 #include "model/object.h"
+#include "model/session_end.h"
 #include "model/unreachable.h"
 
 #define SPEAKER_REPORT_CONDITION "steellb.io/Report"
@@ -45,6 +52,23 @@ enum {
 struct session_down {
     const char *peer; /* the BGPPeer */
     const char *why;  /* the last error; may be "" */
+    struct session_end end;
+};
+
+/* Why a node cannot use the steellb.io/gateway of an L2Advertisement. */
+struct gateway_fault {
+    const char *advertisement, *cause, *remedy;
+    struct ip gateway; /* the one that is unusable; IP_NONE: replies only may miss it */
+    /* The node has the link, and the gateway fails there. Other faults matter only while the node
+     * announces an IP of the pool. */
+    bool is_failure;
+};
+
+/* Connections through a node and this pool to Pods on these nodes would not survive its death. */
+struct unprotected {
+    const char *pool;
+    struct string_list nodes; /* empty: that holds for all Pods */
+    size_t more;              /* nodes that are not listed */
 };
 
 /* How the node's Service proxy works. Releases without node pools do not report it. */
@@ -75,11 +99,13 @@ struct speaker_report {
     int64_t probe_interval_ms; /* 0: it does not probe */
     bool has_gossip;
     enum proxy_mode proxy;
-    struct string_list unreached;         /* addresses of the speakers that are no live members */
-    struct string_list left;              /* addresses of the speakers that have shut down */
-    bool hears_other_key;                 /* it receives gossip that it cannot decrypt */
-    bool is_kept_out;                     /* by fast detection, after a failure */
-    const char *fast_obstacle;            /* NULL: no fast detection; "": it is in effect */
+    bool has_kube_router;           /* as its Service proxy */
+    const char *unusable_secret_of; /* the BGPPeer whose Secret errorSummary is about, or NULL */
+    struct string_list unreached;   /* addresses of the speakers that are no live members */
+    struct string_list left;        /* addresses of the speakers that have shut down */
+    bool hears_other_key;           /* it receives gossip that it cannot decrypt */
+    bool is_kept_out;               /* by fast detection, after a failure */
+    const char *fast_obstacle;      /* NULL: no fast detection; "": it is in effect */
     bool answers_ping, avoids_dead_nodes; /* it was started with these options */
     const char *rules_obstacle;           /* why they have no effect; NULL: they have */
     const char *diversion_obstacle;       /* why only --avoid-dead-nodes has none; or NULL */
@@ -88,9 +114,8 @@ struct speaker_report {
     /* Why connections would not survive a node's death; "": they would. NULL: forwarding is off, or
      * the release does not report it. */
     const char *protection_obstacle;
-    /* "POOL: NODES": connections through this node to Pods there would not survive its death. NODES
-     * is text, and is empty if that holds for all Pods. */
-    struct string_list unprotected;
+    const struct unprotected *unprotected;
+    size_t unprotected_count;
     int64_t slow_timeout_ms; /* this node's failure timeout; 0: it is the fast one */
     const struct failover_part *failovers;
     size_t failover_count;
@@ -103,9 +128,10 @@ struct speaker_report {
     struct string_list last_resort;        /* those of them where some clients may still reach it */
     const struct unreachable *unreachable; /* as far as it counts in elections */
     size_t unreachable_count;
-    struct string_list gateway_faults; /* each begins with the name of the L2Advertisement */
-    struct string_list proxies;        /* hardware addresses of routers with proxy ARP */
-    struct string_list lacks; /* a sentence for each feature that a missing permission prevents */
+    const struct gateway_fault *gateway_faults;
+    size_t gateway_fault_count;
+    struct string_list proxies; /* hardware addresses of routers with proxy ARP */
+    struct string_list lacks;   /* a sentence for each feature that a missing permission prevents */
     const struct session_down *sessions_down;
     size_t session_down_count;
     const struct resolved_peer *resolved;
@@ -121,6 +147,9 @@ struct speaker_report {
 /* Leaves out what does not fit; of a list, the last items. The caller frees it. */
 char *speaker_report_encode(const struct speaker_report *r);
 bool speaker_report_decode(struct speaker_report *ret, const char *text, struct arena *a);
-/* Speakers of earlier releases only have the annotation steellb.io/silent, with a line
- * "NAMESPACE/NAME ADDRESS" for each address that does not answer. Other lines are skipped. */
-struct speaker_report speaker_report_of_silent(const char *text, struct arena *a);
+
+/* "ash, fir and 5 more", or "" for all Pods. */
+const char *unprotected_nodes_text(const struct unprotected *u, struct arena *a);
+/* NULL for SESSION_END_OTHER, which is also what an unknown kind decodes to. */
+json_t *session_end_json(struct session_end end);
+struct session_end session_end_decode(const json_t *o);

@@ -11,10 +11,11 @@ enum { PROMPT_CHANGES = 8 }; /* in one outage; these are reported at once */
 #define FIRST_WAIT_NS (30 * NS_PER_SEC)
 
 struct outage {
-    char *reported, *latest; /* owned */
-    struct mono since;       /* when `latest` was first seen */
-    unsigned changes;        /* of `reported` */
-    int64_t wait_ns;         /* how long the next error must last */
+    char *reported, *latest;  /* owned */
+    struct mono since;        /* when `latest` was first seen */
+    unsigned changes;         /* of `reported` */
+    int64_t wait_ns;          /* how long the next error must last */
+    struct session_down down; /* with `reported` */
     char peer[];
 };
 
@@ -24,7 +25,7 @@ struct update {
     bool has_changed;
 };
 
-static struct outage *outage_new(const char *peer, const char *error)
+static struct outage *outage_new(const char *peer, const char *error, struct session_end end)
 {
     size_t size = strlen(peer) + 1;
     struct outage *o = xcalloc(1, sizeof(*o) + size);
@@ -32,11 +33,13 @@ static struct outage *outage_new(const char *peer, const char *error)
     memcpy(o->peer, peer, size);
     o->reported = xstrdup(error);
     o->latest = xstrdup(error);
+    o->down = (struct session_down){o->peer, o->reported, end};
     return o;
 }
 
 /* True if the reported error changes. */
-static bool outage_note(struct outage *o, const char *error, struct mono now)
+static bool outage_note(struct outage *o, const char *error, struct session_end end,
+                        struct mono now)
 {
     if (!str_eq(o->latest, error)) {
         free(o->latest);
@@ -47,6 +50,7 @@ static bool outage_note(struct outage *o, const char *error, struct mono now)
         return false;
     free(o->reported);
     o->reported = xstrdup(error);
+    o->down = (struct session_down){o->peer, o->reported, end};
     if (++o->changes >= PROMPT_CHANGES)
         o->wait_ns = o->wait_ns == 0 ? FIRST_WAIT_NS : 2 * o->wait_ns;
     return true;
@@ -61,10 +65,10 @@ static void note_session(void *arg, const struct peering_peer_view *v)
     if (v->bgp.state == BGP_STATE_ESTABLISHED)
         return;
     o = map_del_str(u->before, v->bgp.name);
-    if (o == NULL || outage_note(o, error, u->now))
+    if (o == NULL || outage_note(o, error, v->bgp.last_end, u->now))
         u->has_changed = true;
     if (o == NULL)
-        o = outage_new(v->bgp.name, error);
+        o = outage_new(v->bgp.name, error, v->bgp.last_end);
     (void)map_put_str(&u->after, o->peer, o); /* names of peers are unique */
 }
 
@@ -79,11 +83,11 @@ bool session_errors_update(struct session_errors *s, const struct peering *peeri
     return u.has_changed;
 }
 
-const char *session_errors_find(const struct session_errors *s, const char *peer)
+const struct session_down *session_errors_find(const struct session_errors *s, const char *peer)
 {
     const struct outage *o = map_find_str(&s->by_peer, peer);
 
-    return o != NULL ? o->reported : NULL;
+    return o != NULL ? &o->down : NULL;
 }
 
 void session_errors_done(struct session_errors *s)

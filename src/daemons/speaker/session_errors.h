@@ -8,6 +8,7 @@
 
 #include "base/map.h"
 #include "base/mono.h"
+#include "model/speaker_report.h"
 #include "peering/peering.h"
 
 struct session_errors {
@@ -18,5 +19,5 @@ struct session_errors {
 bool session_errors_update(struct session_errors *s, const struct peering *peering,
                            struct mono now);
 /* NULL: the session was not down. Valid until the next update. */
-const char *session_errors_find(const struct session_errors *s, const char *peer);
+const struct session_down *session_errors_find(const struct session_errors *s, const char *peer);
 void session_errors_done(struct session_errors *s);

@@ -326,6 +326,19 @@ static bool apply(struct speaker *sp, struct reading *r)
     return differs;
 }
 
+/* Only speakers read Secrets, so the CLI learns from the report that one is unusable. */
+static void report_secret(struct speaker *sp, const struct fault_list *faults)
+{
+    const char *peer =
+        faults->count > 0 && faults->items[0].is_about_secret ? faults->items[0].name : NULL;
+
+    if (str_eq(peer, sp->config.unusable_secret_of))
+        return;
+    free(sp->config.unusable_secret_of);
+    sp->config.unusable_secret_of = peer != NULL ? xstrdup(peer) : NULL;
+    findings_changed(sp, true);
+}
+
 bool speaker_config_rebuild(struct speaker *sp)
 {
     CLEANUP(reading_done) struct reading r = {0};
@@ -341,5 +354,6 @@ bool speaker_config_rebuild(struct speaker *sp)
         error = "general handler sync state error";
     sp->config.is_stale = error != NULL;
     config_state_report(sp->config_state, error);
+    report_secret(sp, &r.faults);
     return has_changed;
 }

@@ -867,6 +867,7 @@ void speaker_feed_done(struct speaker *sp)
     pod_index_done(&sp->pods);
     snapshot_unref(sp->config.cfg);
     fault_list_done(&sp->config.skipped);
+    free(sp->config.unusable_secret_of);
     map_done(&sp->config.warned);
     arena_free(sp->config.warned_keys);
     ranking_free(sp->config.ranking);

@@ -117,7 +117,7 @@ static void add_resolved(struct collected *c, const struct bgp_peer_view *v)
 static void add_session(void *arg, const struct peering_peer_view *v)
 {
     struct collected *c = arg;
-    const char *why = session_errors_find(c->errors, v->bgp.name);
+    const struct session_down *down = session_errors_find(c->errors, v->bgp.name);
 
     if (peering_peer_refuses(v, IP_V4))
         add_name(&c->refuse_v4, v->bgp.name, c->arena);
@@ -127,15 +127,14 @@ static void add_session(void *arg, const struct peering_peer_view *v)
         add_name(&c->without_bfd, v->bgp.name, c->arena);
     if (v->peer_from != NULL || v->source_from != NULL || v->has_node_asn)
         add_resolved(c, &v->bgp);
-    if (why == NULL)
+    if (down == NULL)
         return;
     c->sessions =
         array_grow(c->sessions, &c->session_cap, c->session_count + 1, sizeof(*c->sessions));
-    c->sessions[c->session_count++] = (struct session_down){
-        .peer = arena_strdup(c->arena, v->bgp.name),
-        .why = v->advice != NULL && *why != '\0' ? arena_printf(c->arena, "%s; %s", why, v->advice)
-                                                 : why,
-    };
+    c->sessions[c->session_count++] = *down;
+    if (v->advice != NULL && *down->why != '\0')
+        c->sessions[c->session_count - 1].why =
+            arena_printf(c->arena, "%s; %s", down->why, v->advice);
 }
 
 /* The worst first, since the last ones may not fit. */
@@ -233,17 +232,16 @@ static void add_unsteered(const struct speaker *sp, struct speaker_report *r, st
     }
 }
 
-static struct string_list gateway_faults(const struct speaker *sp, struct arena *a)
+static void add_gateway_faults(const struct speaker *sp, struct speaker_report *r, struct arena *a)
 {
     const struct gateway_faults *all = announcer_gateway_faults(sp->announcer);
-    struct string_list l = {.items = arena_calloc(a, all->count, sizeof(char *))};
+    struct gateway_fault *own = arena_calloc(a, all->count, sizeof(*own));
 
+    r->gateway_faults = own;
     for (size_t i = 0; i < all->count; i++) {
         if (all->items[i].is_of_node)
-            l.items[l.count++] =
-                arena_printf(a, "%s: %s", all->items[i].advertisement, all->items[i].text);
+            own[r->gateway_fault_count++] = all->items[i].fault;
     }
-    return l;
 }
 
 static void collect(struct collected *c, struct speaker_report *r, const struct speaker *sp)
@@ -275,7 +273,7 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
     }
     r->proxy = has_ipvs(sp) ? PROXY_IPVS : PROXY_OTHER;
     r->proxies = announcer_proxies(sp->announcer, c->arena);
-    r->gateway_faults = gateway_faults(sp, c->arena);
+    add_gateway_faults(sp, r, c->arena);
     speaker_rules_report(sp, r, c->arena);
     add_unsteered(sp, r, c->arena);
     if (m == NULL)
@@ -324,6 +322,7 @@ static void publish(void *arg)
         .pod_uid = sp->cluster.pod_uid != NULL ? sp->cluster.pod_uid : "",
         .version = arena_printf(a, "%s (%s)", build_version(), build_commit()),
         .probe_interval_ms = announcer_options(sp->announcer)->probe_interval_ns / NS_PER_MS,
+        .unusable_secret_of = sp->config.unusable_secret_of,
         .history = history,
     };
 

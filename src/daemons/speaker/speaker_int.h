@@ -152,6 +152,8 @@ struct speaker_config {
     uint64_t refusals;    /* how often `is_refused` became true */
     bool is_refused;      /* the newest set would leave an announced Service without a pool */
 
+    char *unusable_secret_of; /* owned; for struct speaker_report */
+
     struct timer upgrade;      /* kube/kube_upgrade.h */
     struct fault_list skipped; /* invalid objects that `cfg` lacks; empty after a valid set */
     struct map warned;         /* the set of warnings about `cfg` */
@@ -445,4 +447,4 @@ bool discovery_has_peers(const struct discovery *d);          /* a list of the P
 
 /* --- speaker_gateways.c --- */
 
-void speaker_on_gateway_fault(void *arg, const struct gateway_fault *f); /* announce_feed */
+void speaker_on_gateway_fault(void *arg, const struct gateway_warning *f); /* announce_feed */

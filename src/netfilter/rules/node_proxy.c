@@ -10,7 +10,7 @@ static void note_interface(const struct interface *i, void *arg)
     if (str_eq(i->name, "kube-ipvs0")) {
         p->has_ipvs = true;
     } else if (str_eq(i->name, "kube-dummy-if")) {
-        p->has_ipvs = true;
+        p->has_ipvs = p->has_kube_router = true;
         p->untracked = "kube-router with IPVS is not supported (found the interface kube-dummy-if)";
     } else if (str_eq(i->name, "bpfin.cali")) {
         p->untracked = "Calico's eBPF mode is not supported (found the interface bpfin.cali)";

@@ -57,7 +57,7 @@ struct announce_feed {
     void (*interfaces)(void *arg);
     /* Called with each new fault, and with NULL after announcer_gateway_faults has changed in any
      * way. May be NULL. */
-    void (*gateway_fault)(void *arg, const struct gateway_fault *f);
+    void (*gateway_fault)(void *arg, const struct gateway_warning *f);
     /* Reports an event of a BGP peer. May be NULL. */
     void (*peer)(void *arg, enum bgp_event event, const char *peer, const char *text);
     /* membership_options.shared; may be NULL. */

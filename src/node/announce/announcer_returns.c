@@ -24,14 +24,14 @@ static void check_gateways(struct announcer *a)
     a->gateway_faults = pool_gateways_check(&q, a->gateway_arena);
     has_changed = a->gateway_faults.count != old.count;
     for (size_t i = 0; i < a->gateway_faults.count; i++) {
-        const struct gateway_fault *f = &a->gateway_faults.items[i];
+        const struct gateway_warning *f = &a->gateway_faults.items[i];
 
         if (gateway_faults_have(&old, f))
             continue;
         has_changed = true;
         if (f->is_of_node) /* the others are logged with the configuration */
             log_warn("replies may not leave the way their requests came",
-                     F_S("name", f->advertisement), F_S("reason", f->text));
+                     F_S("name", f->fault.advertisement), F_S("reason", f->text));
         if (a->feed->gateway_fault != NULL)
             a->feed->gateway_fault(a->feed->arg, f);
     }

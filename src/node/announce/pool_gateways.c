@@ -157,22 +157,34 @@ void pool_gateways_apply(const struct pool_gateways_question *q)
 
 /* --- faults --- */
 
-/* plan/plan_gateways.c tells these two forms apart. This one is for a node that is not set up for
- * the gateway, which matters only while it announces an IP. */
-static const char *unfit(const struct search *s, const char *why, struct arena *a)
+/* For a node that is not set up for the gateway. */
+static const struct gateway_fault *unfit(const struct search *s, const char *why,
+                                         const char *remedy, struct arena *a)
 {
-    return arena_printf(a, "node %s cannot use " ANNOTATION_GATEWAY " %s: %s", s->q->node,
-                        ip_format(s->gateway).s, why);
+    const struct gateway_fault f = {
+        .cause = arena_printf(a, "node %s cannot use " ANNOTATION_GATEWAY " %s: %s", s->q->node,
+                              ip_format(s->gateway).s, why),
+        .remedy = remedy,
+        .gateway = s->gateway};
+
+    return arena_memdup(a, &f, sizeof(f));
 }
 
-static const char *failure(const struct search *s, const char *cause, const char *remedy,
-                           struct arena *a)
+static const struct gateway_fault *failure(const struct search *s, const char *cause,
+                                           const char *remedy, struct arena *a)
 {
-    return arena_printf(a, "%s, so node %s cannot use " ANNOTATION_GATEWAY " %s; %s", cause,
-                        s->q->node, ip_format(s->gateway).s, remedy);
+    const struct gateway_fault f = {
+        .cause = arena_printf(a, "%s, so node %s cannot use " ANNOTATION_GATEWAY " %s", cause,
+                              s->q->node, ip_format(s->gateway).s),
+        .remedy = remedy,
+        .gateway = s->gateway,
+        .is_failure = true};
+
+    return arena_memdup(a, &f, sizeof(f));
 }
 
-static const char *filter_fault(const struct search *s, const struct interface *i, struct arena *a)
+static const struct gateway_fault *filter_fault(const struct search *s, const struct interface *i,
+                                                struct arena *a)
 {
     const enum reverse_path filter =
         s->gateway.family == IP_V4 ? reverse_path_of(i->ifindex) : REVERSE_PATH_OFF;
@@ -201,22 +213,21 @@ static const char *filter_fault(const struct search *s, const struct interface *
     return NULL;
 }
 
-static const char *link_fault(const struct search *s, size_t link, enum return_obstacle o,
-                              struct arena *a)
+static const struct gateway_fault *link_fault(const struct search *s, size_t link,
+                                              enum return_obstacle o, struct arena *a)
 {
     static const char manual[] = "see --return-path in steellb-speaker(1)";
     const struct return_route route = route_of(s, link);
-    const char *name = s->links[link]->name, *fault = NULL;
+    const char *name = s->links[link]->name;
+    const struct gateway_fault *fault = NULL;
 
     switch (o) {
     case RETURN_TOO_MANY:
-        return unfit(
-            s,
-            arena_printf(a,
-                         "it has reached the limit of %d return paths for each IP family; use "
-                         "nodeSelectors to spread the links over different nodes",
-                         RETURN_WAYS_MAX),
-            a);
+        return unfit(s,
+                     arena_printf(a,
+                                  "it has reached the limit of %d return paths for each IP family",
+                                  RETURN_WAYS_MAX),
+                     "use nodeSelectors to spread the links over different nodes", a);
     case RETURN_BUSY:
         return failure(s, return_obstacle_text(o), manual, a);
     case RETURN_REFUSED:
@@ -234,38 +245,38 @@ static const char *link_fault(const struct search *s, size_t link, enum return_o
     case RETURN_MARK_USED:
         fault = filter_fault(s, s->links[link], a);
     }
-    if (fault == NULL && o == RETURN_MARK_USED)
-        return arena_printf(a, "%s, so the replies of node %s may miss the gateway; %s",
-                            return_obstacle_text(o), s->q->node, manual);
-    return fault;
+    if (fault != NULL || o != RETURN_MARK_USED)
+        return fault;
+    return arena_memdup(
+        a,
+        &(struct gateway_fault){
+            .cause = arena_printf(a, "%s, so the replies of node %s may miss the gateway",
+                                  return_obstacle_text(o), s->q->node),
+            .remedy = manual},
+        sizeof(*fault));
 }
 
 /* The gateway needs to answer on only one of several links. */
-static const char *find_fault(const struct search *s, struct arena *a)
+static const struct gateway_fault *find_fault(const struct search *s, struct arena *a)
 {
-    const char *fault = NULL;
+    const struct gateway_fault *fault = NULL;
     size_t silent = 0;
 
     if (s->q->path == NULL)
-        return unfit(
-            s,
-            "its speaker lacks the capability NET_ADMIN or the option --return-path; set the "
-            "chart value speaker.returnPath, or add both",
-            a);
+        return unfit(s, "its speaker lacks the capability NET_ADMIN or the option --return-path",
+                     "set the chart value speaker.returnPath, or add both", a);
     if (s->is_own)
-        return unfit(s, "it has that IP itself; use the IP of the router", a);
+        return unfit(s, "it has that IP itself", "use the IP of the router", a);
     if (s->count == 0 && s->adv->interfaces.count > 0)
-        return unfit(
-            s,
-            "it has no usable interface of spec.interfaces; correct that list, or exclude the node with nodeSelectors",
-            a);
+        return unfit(s, "it has no usable interface of spec.interfaces",
+                     "correct that list, or exclude the node with nodeSelectors", a);
     if (s->count == 0 && ip_is_link_local(s->gateway))
-        return unfit(
-            s, "it has no address in the subnet of the pool; name the link in spec.interfaces", a);
+        return unfit(s, "it has no address in the subnet of the pool",
+                     "name the link in spec.interfaces", a);
     if (s->count == 0)
         return unfit(
-            s,
-            "it has no address in that subnet; check that IP, and name the link in spec.interfaces or exclude the node with nodeSelectors",
+            s, "it has no address in that subnet",
+            "check that IP, and name the link in spec.interfaces or exclude the node with nodeSelectors",
             a);
     for (size_t i = 0; i < s->count && fault == NULL; i++) {
         const struct return_route route = route_of(s, i);
@@ -277,29 +288,34 @@ static const char *find_fault(const struct search *s, struct arena *a)
     return fault;
 }
 
-static void add_fault(struct gateway_faults *l, const struct l2_attachment *at, const char *text,
-                      struct arena *a)
+static void add_fault(struct gateway_faults *l, const struct l2_attachment *at,
+                      struct gateway_fault f, struct arena *a)
 {
     for (size_t i = 0; i < l->count; i++) {
-        if (str_eq(l->items[i].advertisement, at->names.items[0]))
+        if (str_eq(l->items[i].fault.advertisement, at->names.items[0]))
             return;
     }
-    l->items[l->count++] = (struct gateway_fault){
-        arena_strdup(a, at->names.items[0]), arena_strdup(a, text), at->adv->gateway_fault == NULL};
+    f.advertisement = arena_strdup(a, at->names.items[0]);
+    f.cause = arena_strdup(a, f.cause); /* it may outlive the configuration */
+    l->items[l->count++] = (struct gateway_warning){f, arena_printf(a, "%s; %s", f.cause, f.remedy),
+                                                    at->adv->gateway_fault == NULL};
 }
 
 static void check_attachment(struct gateway_faults *l, const struct pool_gateways_question *q,
                              const struct pool *p, const struct l2_attachment *at, struct arena *a)
 {
     if (at->adv->gateway_fault != NULL)
-        add_fault(l, at, at->adv->gateway_fault, a);
+        add_fault(l, at,
+                  (struct gateway_fault){.cause = at->adv->gateway_fault,
+                                         .remedy = at->adv->gateway_remedy},
+                  a);
     for (size_t f = 0; f < RETURN_FAMILIES; f++) {
         struct search s;
         const bool is_needed = find_links(&s, q, p, at->adv, f) && selects_us(q, at->adv);
-        const char *fault = is_needed ? find_fault(&s, a) : NULL;
+        const struct gateway_fault *fault = is_needed ? find_fault(&s, a) : NULL;
 
         if (fault != NULL)
-            add_fault(l, at, fault, a);
+            add_fault(l, at, *fault, a);
     }
 }
 
@@ -320,10 +336,10 @@ struct gateway_faults pool_gateways_check(const struct pool_gateways_question *q
     return l;
 }
 
-bool gateway_faults_have(const struct gateway_faults *l, const struct gateway_fault *f)
+bool gateway_faults_have(const struct gateway_faults *l, const struct gateway_warning *f)
 {
     for (size_t i = 0; i < l->count; i++) {
-        if (str_eq(l->items[i].advertisement, f->advertisement) &&
+        if (str_eq(l->items[i].fault.advertisement, f->fault.advertisement) &&
             str_eq(l->items[i].text, f->text))
             return true;
     }

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "model/snapshot.h"
+#include "model/speaker_report.h"
 #include "net/interfaces.h"
 #include "net/routes.h"
 #include "rules/return_path.h"
@@ -16,14 +17,14 @@ struct pool_gateways_question {
     struct return_path *path; /* NULL: this process cannot write the rules */
 };
 
-struct gateway_fault {
-    const char *advertisement;
+struct gateway_warning {
+    struct gateway_fault fault;
     const char *text; /* "cause; remedy" */
     bool is_of_node;  /* otherwise, it is l2_adv.gateway_fault */
 };
 
 struct gateway_faults {
-    struct gateway_fault *items; /* at most one for each L2Advertisement */
+    struct gateway_warning *items; /* at most one for each L2Advertisement */
     size_t count;
 };
 
@@ -31,4 +32,4 @@ struct gateway_faults {
 void pool_gateways_apply(const struct pool_gateways_question *q);
 /* The result is in the arena. */
 struct gateway_faults pool_gateways_check(const struct pool_gateways_question *q, struct arena *a);
-bool gateway_faults_have(const struct gateway_faults *l, const struct gateway_fault *f);
+bool gateway_faults_have(const struct gateway_faults *l, const struct gateway_warning *f);

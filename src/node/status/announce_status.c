@@ -9,6 +9,7 @@
 #include "membership/member_features.h"
 #include "model/finding_json.h"
 #include "model/json_text.h"
+#include "model/speaker_report.h"
 #include "status/history_reply.h"
 #include "status/path_reply.h"
 #include "status/relay_status.h"
@@ -401,6 +402,8 @@ static void put_obstacles(json_t *o, const struct peering_peer_view *v)
     json_t *no_next_hop = json_object();
 
     put_text(o, "lastError", v->bgp.last_error);
+    if (v->bgp.state != BGP_STATE_ESTABLISHED && v->bgp.last_end.kind != SESSION_END_OTHER)
+        json_object_set_new(o, "lastEnd", session_end_json(v->bgp.last_end));
     put_text(o, "hint", v->advice);
     for (int i = 0; i < BGP_FAMILIES; i++)
         put_text(no_next_hop, bgp_family_name((enum bgp_family)i), v->bgp.no_next_hop[i]);

@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-enum { POOLS_MAX = 64 }; /* a report has no room for more */
+enum { POOLS_MAX = 64, NODES_MAX = 5 }; /* a report has no room for more */
 
 static const char *protection_obstacle(const struct announcer *a)
 {
@@ -58,27 +58,42 @@ static bool has_addressed_link(const struct relay *relay, struct ip ip)
     return false;
 }
 
+static bool is_listed(const struct speaker_report *r, const struct unprotected *u, struct arena *a)
+{
+    for (size_t i = 0; i < r->unprotected_count; i++) {
+        if (str_eq(r->unprotected[i].pool, u->pool) &&
+            str_eq(unprotected_nodes_text(&r->unprotected[i], a), unprotected_nodes_text(u, a)))
+            return true;
+    }
+    return false;
+}
+
 /* As in handoff_checks.c, a Pod's node must be a verified peer on each of the pool's links. */
-static void add_unprotected(struct string_list *all, const struct announcer *announcer,
-                            const struct relay_link *l, struct arena *a)
+static void add_unprotected(struct speaker_report *r, struct unprotected *all,
+                            const struct announcer *announcer, const struct relay_link *l,
+                            struct arena *a)
 {
     struct outsiders o = {.ours = announcer_options(announcer)->node, .link = l};
-    CLEANUP(text_done) struct text nodes = {0};
+    struct unprotected u = {0};
 
     if (relay_link_obstacle(l) == NULL)
         membership_each(announcer_membership(announcer), add_outsider, &o);
     if (o.count > 1)
         qsort(o.names, o.count, sizeof(*o.names), str_cmp_ptr);
-    text_add_names(&nodes, o.names, o.count);
+    u.more = o.count > NODES_MAX + 1 ? o.count - NODES_MAX : 0;
+    u.nodes.items = arena_calloc(a, o.count, sizeof(char *));
+    for (; u.nodes.count < o.count - u.more; u.nodes.count++)
+        u.nodes.items[u.nodes.count] = arena_strdup(a, o.names[u.nodes.count]);
     free(o.names);
-    for (size_t i = 0; i < l->pools.count && all->count < POOLS_MAX; i++) {
+    for (size_t i = 0; i < l->pools.count && r->unprotected_count < POOLS_MAX; i++) {
         const struct ip ip = l->pools.items[i];
         const struct pool *p = snapshot_pool_of(announcer_config(announcer), &ip, 1);
 
         if (p == NULL || (o.count == 0 && has_addressed_link(announcer_relay(announcer), ip)))
             continue;
-        all->items[all->count] = arena_printf(a, "%s: %s", p->name, text_str(&nodes));
-        all->count += !string_list_has(all, all->items[all->count]);
+        u.pool = p->name;
+        if (!is_listed(r, &u, a))
+            all[r->unprotected_count++] = u;
     }
 }
 
@@ -89,14 +104,17 @@ void survival_report_fill(struct speaker_report *r, const struct announcer *anno
     const struct membership *m = announcer_membership(announcer);
     const struct relay *relay = announcer_relay(announcer);
     struct failover_part *parts = arena_calloc(a, HISTORY_FAILOVERS_MAX, sizeof(*parts));
+    struct unprotected *pools = arena_calloc(a, POOLS_MAX, sizeof(*pools));
 
     r->failovers = parts;
     r->failover_count = history_failovers(parts, announcer_history(announcer), o->node);
     if (o->forwards_connections)
         r->protection_obstacle = protection_obstacle(announcer);
-    r->unprotected.items = arena_calloc(a, POOLS_MAX, sizeof(char *));
+    r->has_kube_router =
+        node_proxy_identify(l2_interfaces(announcer_l2(announcer))).has_kube_router;
+    r->unprotected = pools;
     for (size_t i = 0; relay != NULL && relay_link_at(relay, i) != NULL; i++)
-        add_unprotected(&r->unprotected, announcer, relay_link_at(relay, i), a);
+        add_unprotected(r, pools, announcer, relay_link_at(relay, i), a);
     if (m != NULL && membership_has_fast(m) && membership_timeout_ns(m) > FAST_AUTO_TIMEOUT_NS)
         r->slow_timeout_ms = membership_timeout_ns(m) / NS_PER_MS;
 }

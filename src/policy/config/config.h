@@ -12,9 +12,6 @@
 #include "model/store.h"
 #include "model/unrendered.h"
 
-/* Ends each error about the Secret of the named BGPPeer, as in MetalLB. */
-#define CONFIG_SECRET_ERROR "failed to parse peer %s password secret"
-
 /* --- building --- */
 
 struct config_input {

@@ -14,11 +14,12 @@ static struct subject subject_of(struct builder *b, size_t index)
     return (struct subject){.b = b, .o = b->in.l2_advs.items[index], .wrapper = ""};
 }
 
-static void reject(struct subject *s, struct l2_adv *adv, const char *fault)
+static void reject(struct subject *s, struct l2_adv *adv, const char *fault, const char *remedy)
 {
     adv->gateways[0] = adv->gateways[1] = (struct ip){0};
     adv->gateway_fault = fault;
-    subject_warn(s, "%s", fault);
+    adv->gateway_remedy = remedy;
+    subject_warn(s, "%s; %s", fault, remedy);
 }
 
 /* --- one advertisement --- */
@@ -37,23 +38,25 @@ static bool is_router_address(struct ip ip)
     return true;
 }
 
-/* Returns the fault, or NULL. */
-static const char *read_item(struct builder *b, struct l2_adv *adv, const char *item)
+static void read_item(struct subject *s, struct l2_adv *adv, const char *item)
 {
+    struct arena *a = s->b->arena;
     struct ip ip, *to;
 
-    if (!ip_parse(&ip, item) || !is_router_address(ip))
-        return arena_printf(b->arena,
-                            NO_EFFECT "%s is not the IP of a router; use a value like "
-                                      "\"203.0.113.1,2001:db8::1\"",
-                            config_quote(b, item));
+    if (!ip_parse(&ip, item) || !is_router_address(ip)) {
+        reject(s, adv,
+               arena_printf(a, NO_EFFECT "%s is not the IP of a router", config_quote(s->b, item)),
+               "use a value like \"203.0.113.1,2001:db8::1\"");
+        return;
+    }
     to = &adv->gateways[ip.family == IP_V6];
     if (to->family != IP_NONE && !ip_eq(*to, ip))
-        return arena_printf(b->arena,
-                            NO_EFFECT "it has both %s and %s; give one gateway for each IP family",
-                            ip_format(*to).s, ip_format(ip).s);
-    *to = ip;
-    return NULL;
+        reject(
+            s, adv,
+            arena_printf(a, NO_EFFECT "it has both %s and %s", ip_format(*to).s, ip_format(ip).s),
+            "give one gateway for each IP family");
+    else
+        *to = ip;
 }
 
 static void read_annotation(struct builder *b, size_t index, struct l2_adv *adv)
@@ -63,10 +66,8 @@ static void read_annotation(struct builder *b, size_t index, struct l2_adv *adv)
 
     while (rest != NULL && adv->gateway_fault == NULL) {
         const size_t len = strcspn(rest, ",");
-        const char *fault = read_item(b, adv, arena_trimmed(b->scratch, rest, len));
 
-        if (fault != NULL)
-            reject(&s, adv, fault);
+        read_item(&s, adv, arena_trimmed(b->scratch, rest, len));
         rest = rest[len] == ',' ? rest + len + 1 : NULL;
     }
 }
@@ -147,9 +148,9 @@ static void check_conflict(struct builder *b, struct l2_adv *advs, size_t x, siz
             reject(&s, &advs[newer],
                    arena_printf(b->arena,
                                 NO_EFFECT "%s conflicts with the gateway %s of L2Advertisement %s "
-                                          "for pool %s; use the same gateway, or different "
-                                          "spec.interfaces",
-                                ip_format(other).s, ip_format(kept).s, older->name, pool));
+                                          "for pool %s",
+                                ip_format(other).s, ip_format(kept).s, older->name, pool),
+                   "use the same gateway, or different spec.interfaces");
     }
 }
 

@@ -216,9 +216,11 @@ static const struct object *find_secret(const struct config_input *in, const cha
     return NULL;
 }
 
+/* The message ends as in MetalLB. */
 static void refuse_secret(struct subject *s, const char *error)
 {
-    subject_fault(s, "%s\n" CONFIG_SECRET_ERROR, error, s->o->meta.name);
+    subject_fault(s, "%s\nfailed to parse peer %s password secret", error, s->o->meta.name);
+    s->b->faults->items[s->b->faults->count - 1].is_about_secret = true;
 }
 
 /* "<namespace>"/"<name>" */

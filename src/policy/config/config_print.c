@@ -369,7 +369,7 @@ static void print_l2_annotations(struct text *t, const struct l2_adv *adv)
     else if (adv->is_steady)
         text_add(t, "\n  annotations: {" ANNOTATION_PLACEMENT ": steady}");
     if (adv->gateway_fault != NULL)
-        text_printf(t, "\n  # %s", adv->gateway_fault);
+        text_printf(t, "\n  # %s; %s", adv->gateway_fault, adv->gateway_remedy);
 }
 
 static void print_l2_advs(struct text *t, const struct snapshot *c)

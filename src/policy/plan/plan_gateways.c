@@ -1,39 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "plan/plan_gateways.h"
 
-#include <string.h>
-
-/* Such a fault begins with its cause, and concerns a node that has the link (pool_gateways.c). */
-static bool is_failure(const char *fault)
+/* Accepts NULL. */
+static const struct problem *problem_of(const struct gateway_fault *f, struct arena *a)
 {
-    return strstr(fault, ", so node ") != NULL;
-}
-
-static const struct problem *problem_of(const char *advertisement, const char *fault,
-                                        struct arena *a)
-{
-    const char *end = strrchr(fault, ';'), *cause;
-
-    if (end == NULL || end[1] != ' ')
+    if (f == NULL)
         return NULL;
-    cause = arena_strndup(a, fault, (size_t)(end - fault));
-    return PROBLEM(a, GATEWAY_UNUSABLE, advertisement,
-                   is_failure(fault)
-                       ? arena_printf(a, "%s of L2Advertisement %s", cause, advertisement)
-                       : arena_printf(a, "L2Advertisement %s: %s", advertisement, cause),
-                   end + 2);
+    return PROBLEM(a, GATEWAY_UNUSABLE, f->advertisement,
+                   f->is_failure
+                       ? arena_printf(a, "%s of L2Advertisement %s", f->cause, f->advertisement)
+                       : arena_printf(a, "L2Advertisement %s: %s", f->advertisement, f->cause),
+                   f->remedy);
 }
 
-static const struct problem *reported(const struct node_report *r, const char *advertisement,
-                                      struct arena *a)
+static const struct problem *annotation_problem(const struct l2_attachment *at, struct arena *a)
 {
-    const size_t len = strlen(advertisement);
+    return problem_of(&(struct gateway_fault){.advertisement = at->names.items[0],
+                                              .cause = at->adv->gateway_fault,
+                                              .remedy = at->adv->gateway_remedy},
+                      a);
+}
 
-    for (size_t i = 0; !r->is_lost && i < r->report.gateway_faults.count; i++) {
-        const char *line = r->report.gateway_faults.items[i];
-
-        if (strncmp(line, advertisement, len) == 0 && strncmp(line + len, ": ", 2) == 0)
-            return problem_of(advertisement, line + len + 2, a);
+static const struct gateway_fault *reported(const struct node_report *r, const char *advertisement)
+{
+    for (size_t i = 0; !r->is_lost && i < r->report.gateway_fault_count; i++) {
+        if (str_eq(r->report.gateway_faults[i].advertisement, advertisement))
+            return &r->report.gateway_faults[i];
     }
     return NULL;
 }
@@ -43,31 +35,31 @@ const struct problem *plan_gateway_problem(const struct view *v, struct arena *a
     const struct node_reports *all = &v->plan->reports;
     const struct pool *p =
         v->l2 != NULL ? snapshot_pool_of(v->plan->cfg, v->decided->addrs, 1) : NULL;
-    const struct problem *found = NULL;
+    const struct gateway_fault *found = NULL;
 
     for (size_t i = 0; p != NULL && i < p->l2_count; i++) {
         const char *name = p->l2[i].names.items[0];
 
         if (p->l2[i].adv->gateway_fault != NULL)
-            return problem_of(name, p->l2[i].adv->gateway_fault, a);
+            return annotation_problem(&p->l2[i], a);
         for (size_t k = 0; k < all->whole_count; k++) {
             const bool is_better = found == NULL || str_eq(all->items[k].node, v->owner);
-            const struct problem *of_node = is_better ? reported(&all->items[k], name, a) : NULL;
+            const struct gateway_fault *of_node = is_better ? reported(&all->items[k], name) : NULL;
 
             found = of_node != NULL ? of_node : found;
         }
     }
-    return found;
+    return problem_of(found, a);
 }
 
 const struct problem *plan_gateway_failure(const struct plan *p, const char *advertisement,
                                            struct arena *a)
 {
     for (size_t i = 0; i < p->reports.whole_count; i++) {
-        const struct problem *found = reported(&p->reports.items[i], advertisement, a);
+        const struct gateway_fault *found = reported(&p->reports.items[i], advertisement);
 
-        if (found != NULL && is_failure(found->text))
-            return found;
+        if (found != NULL && found->is_failure)
+            return problem_of(found, a);
     }
     return NULL;
 }
@@ -85,19 +77,16 @@ struct setting {
 
 /* A report has one fault for each L2Advertisement, which may be that of the other family. */
 static const struct problem *fault_of_node(const struct view *v, const struct setting *s,
-                                           const char *node, struct arena *a)
+                                           const char *node, struct ip gateway, struct arena *a)
 {
     const struct node_reports *all = &v->plan->reports;
-    const struct problem *p = NULL;
+    const struct gateway_fault *f = NULL;
 
-    for (size_t i = 0; i < all->whole_count && p == NULL; i++) {
+    for (size_t i = 0; i < all->whole_count && f == NULL; i++) {
         if (str_eq(all->items[i].node, node))
-            p = reported(&all->items[i], s->used->names.items[0], a);
+            f = reported(&all->items[i], s->used->names.items[0]);
     }
-    return p != NULL && strstr(p->text, arena_printf(a, " %s%c", s->gateway,
-                                                     is_failure(p->text) ? ' ' : ':')) != NULL
-               ? p
-               : NULL;
+    return f != NULL && ip_eq(f->gateway, gateway) ? problem_of(f, a) : NULL;
 }
 
 static struct setting setting_of(const struct view *v, struct ip ip, const char *node,
@@ -122,9 +111,9 @@ static struct setting setting_of(const struct view *v, struct ip ip, const char 
     }
     if (s.used != NULL) {
         s.gateway = arena_strdup(a, ip_format(s.used->adv->gateways[is_v6]).s);
-        s.fault = fault_of_node(v, &s, node, a);
+        s.fault = fault_of_node(v, &s, node, s.used->adv->gateways[is_v6], a);
     } else if (s.faulty != NULL) {
-        s.fault = problem_of(s.faulty->names.items[0], s.faulty->adv->gateway_fault, a);
+        s.fault = annotation_problem(s.faulty, a);
     }
     return s;
 }

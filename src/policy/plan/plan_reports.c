@@ -3,6 +3,7 @@
 
 #include "base/map.h"
 #include "base/text.h"
+#include "model/earlier_report.h"
 #include "model/problem.h"
 #include "plan/session_remedy.h"
 
@@ -360,7 +361,7 @@ static void add_earlier(struct node_reports *all, struct store *s, const struct 
     if (node != NULL && node_reports_of(all, node) == NULL && silent != NULL &&
         runs(s, node, "", false))
         all->items[all->count++] =
-            (struct node_report){.node = node, .report = speaker_report_of_silent(silent, a)};
+            (struct node_report){.node = node, .report = earlier_report_of_silent(silent, a)};
 }
 
 static bool decode_report(struct speaker_report *ret, const struct object *state, struct arena *a)
@@ -372,6 +373,17 @@ static bool decode_report(struct speaker_report *ret, const struct object *state
             return speaker_report_decode(ret, s->conditions[i].message, a);
     }
     return false;
+}
+
+bool reported_blames_secret(const struct object *state, const char *peer)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const char *error = state->configuration_state.error_summary;
+    struct speaker_report r;
+
+    return !str_empty(error) &&
+           ((decode_report(&r, state, a) && str_eq(r.unusable_secret_of, peer)) ||
+            earlier_report_blames_secret(error, peer));
 }
 
 struct string_list reported_lacks(struct store *s, const char *namespace, struct arena *a)
@@ -439,8 +451,8 @@ struct problem *session_down_problem(const struct session_down *s, struct string
         why = arena_printf(a, "(%s)", *why != '\0' ? why : "no error yet");
         if (groups++ > 0)
             p = problem_with(p, arena_printf(a, "Nor is it on %s %s", names, why), a);
-        else if (session_remedy(s->why) != NULL)
-            p = PROBLEM(a, SESSION_ENDED, s->peer, names, why, session_remedy(s->why));
+        else if (session_remedy(s->end) != NULL)
+            p = PROBLEM(a, SESSION_ENDED, s->peer, names, why, session_remedy(s->end));
         else
             p = PROBLEM(a, SESSION_DOWN, s->peer, names, why);
     }

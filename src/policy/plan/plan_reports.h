@@ -89,3 +89,6 @@ struct witnessed {
 
 /* The finding that says most; CAUSE_NOT_PROBED if there is none. `service`: "namespace/name". */
 struct witnessed node_reports_find(const struct node_reports *r, const char *service, struct ip ip);
+
+/* Whether the error of that ConfigurationState is about the Secret of the BGPPeer. */
+bool reported_blames_secret(const struct object *state, const char *peer);

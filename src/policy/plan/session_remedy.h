@@ -2,5 +2,7 @@
 /* What to do about the last error of a BGP session, if that error states a reason. */
 #pragma once
 
-/* `error` is struct session_down.why, from a speaker of any release. NULL if it has no reason. */
-const char *session_remedy(const char *error);
+#include "model/session_end.h"
+
+/* NULL if the error has no reason. */
+const char *session_remedy(struct session_end end);

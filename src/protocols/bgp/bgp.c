@@ -651,6 +651,8 @@ static struct bgp_peer_view view_of(const struct bgp_session *s)
         .last_received = s->last_received,
     };
 
+    if (v.last_error == bgp_fsm_last_error(s->fsm)) /* and not one of the session */
+        v.last_end = bgp_fsm_last_end(s->fsm);
     if (!s->up)
         return v;
     if (s->conn[s->up_on] != NULL) {

@@ -128,6 +128,7 @@ struct bgp_peer_view {
     struct bgp_next_hop next_hop[BGP_FAMILIES];
     uint64_t updates_sent, end_of_rib_sent;
     const char *last_error;                    /* "": none */
+    struct session_end last_end;               /* the same as data */
     struct bgp_error last_sent, last_received; /* code 0: none */
     const char *no_next_hop[BGP_FAMILIES];     /* why there is none; NULL: there is, or no need */
 };

@@ -499,12 +499,8 @@ void bgp_fsm_fail(struct bgp_fsm *f, struct mono now, enum bgp_side c, const str
                   const char *text)
 {
     enum bgp_phase from = f->conns[c].phase;
-    enum bgp_why why = why_of_error(e);
 
-    if (text != NULL)
-        bgp_fsm_set_error(f, c, why, text);
-    else
-        bgp_fsm_set_notification(f, c, why, "we", e);
+    bgp_fsm_set_notification(f, c, why_of_error(e), SESSION_END_SENT, e, text);
     bgp_fsm_close(f, now, c, e);
     bgp_fsm_conn_ended(f, now, c, from, BGP_ENDED_BY_ERROR);
 }
@@ -881,7 +877,7 @@ static void close_all(struct bgp_fsm *f, struct mono now, const struct bgp_error
     f->retry = (struct mono){0};
     f->idle_hold = f->refusing = false;
     if (why != NULL)
-        bgp_fsm_set_notification(f, BGP_SIDE_OUT, BGP_WHY_OTHER, "we", why);
+        bgp_fsm_set_notification(f, BGP_SIDE_OUT, BGP_WHY_OTHER, SESSION_END_SENT, why, NULL);
 }
 
 void bgp_fsm_stop(struct bgp_fsm *f, struct mono now, const struct bgp_error *why)

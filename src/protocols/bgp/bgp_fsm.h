@@ -15,6 +15,7 @@
 
 #include "base/mono.h"
 #include "bgp/bgp_wire.h"
+#include "model/session_end.h"
 
 enum bgp_state {
     BGP_STATE_IDLE,
@@ -161,6 +162,7 @@ const struct bgp_fsm_counts *bgp_fsm_counts(const struct bgp_fsm *f);
 
 /* Why the last session ended, or why there is none; "" at the start. */
 const char *bgp_fsm_last_error(const struct bgp_fsm *f);
+struct session_end bgp_fsm_last_end(const struct bgp_fsm *f); /* the same as data */
 /* Whether the last error comes from a BGP message. Such an error is kept until the next session,
  * while connections are refused or reset. */
 bool bgp_fsm_has_message_error(const struct bgp_fsm *f);

@@ -6,25 +6,42 @@
 #include <errno.h>
 #include <string.h>
 
-void bgp_fsm_set_error(struct bgp_fsm *f, enum bgp_side c, enum bgp_why why, const char *text)
+static void set(struct bgp_fsm *f, enum bgp_side c, enum bgp_why why, struct session_end end,
+                const char *text)
 {
     if (f->conns[c == BGP_SIDE_OUT ? BGP_SIDE_IN : BGP_SIDE_OUT].phase >= BGP_PHASE_OPEN_CONFIRM)
         return;
     if (why == BGP_WHY_CLOSED && f->why == BGP_WHY_MESSAGE)
         return;
     f->why = why;
+    f->last_end = end;
     text_done(&f->last_error);
     text_add(&f->last_error, text);
 }
 
-void bgp_fsm_set_notification(struct bgp_fsm *f, enum bgp_side c, enum bgp_why why, const char *who,
-                              const struct bgp_error *e)
+void bgp_fsm_set_error(struct bgp_fsm *f, enum bgp_side c, enum bgp_why why, const char *text)
 {
-    CLEANUP(text_done) struct text text = {0};
+    set(f, c, why, (struct session_end){0}, text);
+}
 
-    text_printf(&text, "%s sent ", who);
-    bgp_error_print(&text, e);
-    bgp_fsm_set_error(f, c, why, text_str(&text));
+void bgp_fsm_set_notification(struct bgp_fsm *f, enum bgp_side c, enum bgp_why why,
+                              enum session_end_kind kind, const struct bgp_error *e,
+                              const char *text)
+{
+    struct session_end end = {kind, (uint16_t)(e->code << 8 | e->subcode)};
+    struct rd inner = rd_from(e->data, e->data_len); /* RFC 8538 section 3.1 */
+    CLEANUP(text_done) struct text usual = {0};
+
+    if (e->code == BGP_ERR_CEASE && e->subcode == BGP_CEASE_HARD_RESET && inner.left >= 2)
+        end.code = rd_u16(&inner);
+    text_add(&usual, kind == SESSION_END_SENT ? "we sent " : "peer sent ");
+    bgp_error_print(&usual, e);
+    set(f, c, why, end, text != NULL ? text : text_str(&usual));
+}
+
+struct session_end bgp_fsm_last_end(const struct bgp_fsm *f)
+{
+    return f->last_end;
 }
 
 static enum bgp_why why_of_errno(int error)

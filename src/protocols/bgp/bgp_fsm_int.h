@@ -84,6 +84,7 @@ struct bgp_fsm {
 
     struct bgp_fsm_counts counts;
     struct text last_error;
+    struct session_end last_end;
     enum bgp_why why; /* of last_error; BGP_WHY_OTHER once a session is established */
 
     struct bgp_item *items; /* owned; those from `next` to `count` are to be taken */
@@ -135,10 +136,11 @@ void bgp_fsm_got_open(struct bgp_fsm *f, struct mono now, enum bgp_side c,
                       const struct bgp_agreement *a);
 void bgp_fsm_got_keepalive(struct bgp_fsm *f, struct mono now, enum bgp_side c);
 
-/* Makes the NOTIFICATION the last error; `who` sent it: "we" or "peer". Keeps the present one if
+/* Makes the NOTIFICATION the last error, with `text` unless that is NULL. Keeps the present one if
  * the other connection is in OpenConfirm or later, or if that says more (enum bgp_why). */
-void bgp_fsm_set_notification(struct bgp_fsm *f, enum bgp_side c, enum bgp_why why, const char *who,
-                              const struct bgp_error *e);
+void bgp_fsm_set_notification(struct bgp_fsm *f, enum bgp_side c, enum bgp_why why,
+                              enum session_end_kind kind, const struct bgp_error *e,
+                              const char *text);
 /* The same with a text, and with an errno; 0: the peer has closed the connection. */
 void bgp_fsm_set_error(struct bgp_fsm *f, enum bgp_side c, enum bgp_why why, const char *text);
 void bgp_fsm_set_errno(struct bgp_fsm *f, enum bgp_side c, int error);

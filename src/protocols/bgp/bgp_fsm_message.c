@@ -85,7 +85,8 @@ static void on_notification(struct bgp_fsm *f, struct mono now, enum bgp_side c,
         explain_bad_as(&e, f, c);
     f->counts.notifications_received++;
     bgp_fsm_add_action(f, BGP_TELL_RECEIVED, c)->error = e;
-    bgp_fsm_set_notification(f, c, is_refusal(&e) ? BGP_WHY_CLOSED : BGP_WHY_MESSAGE, "peer", &e);
+    bgp_fsm_set_notification(f, c, is_refusal(&e) ? BGP_WHY_CLOSED : BGP_WHY_MESSAGE,
+                             SESSION_END_RECEIVED, &e, NULL);
     bgp_fsm_note_refusal(f, now, c, &e);
     bgp_fsm_close(f, now, c, NULL);
     bgp_fsm_conn_ended(f, now, c, from, is_refusal(&e) ? BGP_ENDED_BY_TCP : BGP_ENDED_BY_ERROR);

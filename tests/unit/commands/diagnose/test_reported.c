@@ -92,7 +92,7 @@ static void test_sessions_are_grouped_by_error(void **state)
         size_t count = 0;
 
         for (; count < ARRAY_SIZE(names) && rows[i].why[count] != NULL; count++)
-            down[count] = (struct session_down){"tor", rows[i].why[count]};
+            down[count] = (struct session_down){.peer = "tor", .why = rows[i].why[count]};
         p = session_down_problem(down, (struct string_list){names, count}, a);
         assert_string_equal(
             p->cause, arena_printf(a, "The BGP session with peer tor is not established on %s.",

@@ -512,6 +512,30 @@ static void test_reason(void **state)
     }
 }
 
+static void test_the_last_error_is_also_data(void **state)
+{
+    static const struct {
+        const char *words;
+        struct session_end end;
+    } rows[] = {
+        {UP "out:cease wait=1 out:refused", {SESSION_END_RECEIVED, 0x0602}},
+        {UP "stall=90 tick", {SESSION_END_SENT, 0x0400}},
+        {UP "stall=90 tick wait=1 out:refused", {SESSION_END_OTHER, 0}},
+    };
+    struct bgp_fsm_options o = script_options();
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        struct script s;
+
+        script_begin(&s, &o, false);
+        script_run(&s, rows[i].words);
+        assert_int_equal(bgp_fsm_last_end(s.fsm).kind, rows[i].end.kind);
+        assert_int_equal(bgp_fsm_last_end(s.fsm).code, rows[i].end.code);
+        script_end(&s);
+    }
+}
+
 /* Changed options do not change what the OPENs of the session agreed on. */
 static void test_keeps_routes(void **state)
 {
@@ -717,6 +741,7 @@ static void test_change_dials(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_last_error_is_also_data),
         cmocka_unit_test(test_table),
         cmocka_unit_test(test_wait_for_open),
         cmocka_unit_test(test_collision_larger),
