@@ -47,7 +47,8 @@
  *                   range has changed.
  *   A2-split        A Service is left with one of its two       The Service was edited, or names
  *                   families, although another pool has both    a pool. A pool is scoped, or
- *                   and is unused.                              reserves or keeps addresses.
+ *                   and is unused.                              reserves or keeps addresses. Its
+ *                                                               Gateway requests the remaining IP.
  *   A2-renumbered   After a change of prefix, a Service has     Those of A2-changed.
  *                   another pool or host part.
  *   A3-reserved     It gives a Service an address that is       It was not reserved at some time

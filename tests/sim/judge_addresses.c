@@ -231,13 +231,26 @@ static bool has_unused_pair(int pool)
            json_is_true(json_at(p->object->json, "spec.autoAssign"));
 }
 
+static bool gateway_requests(const struct service_facts *s, struct ip ip)
+{
+    const char *name = json_string_value(json_object_get(
+        json_at(s->object->json, "metadata.labels"), "gateway.networking.k8s.io/gateway-name"));
+    const struct api_object *gateway =
+        name != NULL ? api_find(OBJ_GATEWAY, s->object->namespace, name) : NULL;
+
+    return gateway != NULL &&
+           str_eq(json_text_at(json_array_get(json_at(gateway->json, "spec.addresses"), 0), "value"),
+                  ip_format(ip).s);
+}
+
 /* A Service whose pool loses a family moves to a pool that has both. */
 static void check_both_families(int service, const struct service_facts *was)
 {
     const struct service_facts *now = &facts()->services[service];
 
     if (was->ip_count != 2 || now->ip_count != 1 || now->wanted != 1 || !are_pools_plain() ||
-        json_annotation(now->object->json, "metallb.io/" ANNOTATION_POOL) != NULL)
+        json_annotation(now->object->json, "metallb.io/" ANNOTATION_POOL) != NULL ||
+        gateway_requests(now, now->ips[0]))
         return;
     for (int pool = 0; pool < POOLS; pool++) {
         if (has_unused_pair(pool))
