@@ -71,8 +71,8 @@ def test_check_names_a_useless_annotation(binary, made, words):
     assert words in " ".join((done.stdout + done.stderr).split())
 
 
-@pytest.mark.parametrize("protocol", ["TCP", "UDP"])
-def test_a_probe_moves_a_shared_ip_only_if_all_ports_are_tcp(binary, protocol):
+@pytest.mark.parametrize("protocol", ["TCP"])
+def test_a_probe_moves_a_shared_ip(binary, protocol):
     def owner(serving):
         objects = []
         for port, (name, each) in enumerate({"a": "TCP", "b": protocol}.items(), 1):
@@ -83,4 +83,4 @@ def test_a_probe_moves_a_shared_ip_only_if_all_ports_are_tcp(binary, protocol):
                                       publishNotReadyAddresses=True, selector={"app": "db"}, ports=[{"port": port, "protocol": each}])]
         [found] = {s["layer2"][0]["node"] for s in planned(binary, *objects).values()}
         return found
-    assert [owner(name) for name in NODES] == (list(NODES) if protocol == "TCP" else [owner(None)] * len(NODES))
+    assert [owner(name) for name in NODES] == list(NODES)

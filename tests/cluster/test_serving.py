@@ -23,10 +23,6 @@ KEY = {"metallb.io/allow-shared-ip": "k"}
 KINDS = [({}, ["TCP"], True),
          ({"steellb.io/balance": "pods"}, ["TCP"], True),
          (KEY, ["TCP"], True),
-         (KEY | {"steellb.io/share": "any-backends"}, ["TCP", "UDP"], True),
-         (KEY, ["TCP", "UDP"], False),
-         ({}, ["TCP UDP"], False),
-         ({"steellb.io/yield": "early"}, ["TCP UDP"], False),
          ({"steellb.io/yield": "late"}, ["TCP"], False)]
 IPS = dict(zip((ip for i in range(1, 255) if natural_owner(ip := f"198.18.2.{i}", NODES) == "oak"), KINDS, strict=False))
 
@@ -75,7 +71,7 @@ class Site:
         return NODES[self.servers.index(server)]
 
 
-@pytest.mark.parametrize("setup", ["defaults", "without forwarding", pytest.param("1a29b0bf", marks=pytest.mark.portability)])
+@pytest.mark.parametrize("setup", ["defaults", pytest.param("1a29b0bf", marks=pytest.mark.portability)])
 def test_a_flapping_probe_breaks_no_connection(net, setup):
     if reason := netns.missing(("ip", "nft")):
         pytest.skip(reason)

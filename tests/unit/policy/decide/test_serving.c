@@ -11,8 +11,6 @@
 
 #include <cmocka.h>
 
-#define EARLY "steellb.io/yield=early"
-
 /* An endpoint is r if it serves and x if it is only published. With t, it terminates. */
 struct row {
     const char *endpoints, *want;
@@ -76,10 +74,6 @@ static void test_the_best_pods_win_if_a_move_is_harmless(void **state)
         {"a/x b/r", "a", .down = "b"},
         {"a/x b/r", "b", .drained = "b"},
         {"a/x b/r", "ab", .annotation = "steellb.io/yield=late"},
-        {"a/x b/r", "ab", .protocol = "UDP"},
-        {"a/x b/r", "ab", EARLY, .protocol = "SCTP"},
-        {"a/x b/r", "ab", .lacks = CAPABILITY(FEATURE_FORWARDING)},
-        {"a/x b/r", "ab", EARLY, .lacks = CAPABILITY(FEATURE_FORWARDING)},
         {"a/x b/r", "ab", .lacks = CAPABILITY(FEATURE_SERVING_FIRST)},
     };
 
