@@ -71,16 +71,18 @@ def test_check_names_a_useless_annotation(binary, made, words):
     assert words in " ".join((done.stdout + done.stderr).split())
 
 
-@pytest.mark.parametrize("protocol", ["TCP"])
-def test_a_probe_moves_a_shared_ip(binary, protocol):
+@pytest.mark.parametrize(("protocol", "more"), [("TCP", {}), ("UDP", {}), ("UDP", {"steellb.io/share": "any-backends"}),
+                                                ("TCP", {"steellb.io/yield": "late"})])
+def test_a_probe_moves_a_shared_ip_unless_a_service_yields_late(binary, protocol, more):
     def owner(serving):
         objects = []
         for port, (name, each) in enumerate({"a": "TCP", "b": protocol}.items(), 1):
             pods = endpoints(name, NODES)
             for pod in pods["endpoints"]:
                 pod["conditions"] = {"ready": True, "serving": pod["nodeName"] == serving}
-            objects += [pods, service(name, annotations={"metallb.io/allow-shared-ip": "k"}, externalTrafficPolicy="Local",
+            annotations = {"metallb.io/allow-shared-ip": "k", **(more if name == "b" or "steellb.io/share" in more else {})}
+            objects += [pods, service(name, annotations=annotations, externalTrafficPolicy="Local",
                                       publishNotReadyAddresses=True, selector={"app": "db"}, ports=[{"port": port, "protocol": each}])]
         [found] = {s["layer2"][0]["node"] for s in planned(binary, *objects).values()}
         return found
-    assert [owner(name) for name in NODES] == list(NODES)
+    assert [owner(name) for name in NODES] == ([owner(None)] * len(NODES) if "steellb.io/yield" in more else list(NODES))

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""With publishNotReadyAddresses and the policy Local, new clients get a serving Pod, and a flapping probe breaks nothing.
-kube-proxy is real. All Pods work, whatever their probes say."""
+"""With publishNotReadyAddresses and the policy Local, new clients get a serving Pod. With forwarding, a flapping probe breaks
+no TCP connection. kube-proxy is real. All Pods work, whatever their probes say."""
 import contextlib
 import select
 import socket
@@ -19,10 +19,15 @@ from lab.speakers import Speakers, natural_owner
 
 NODES = ("oak", "elm", "fir")
 KEY = {"metallb.io/allow-shared-ip": "k"}
-# For each IP: the annotations, the protocols of each of its Services, and whether new TCP clients avoid an unready Pod.
+# For each IP: the annotations, the protocols of each of its Services, and whether new TCP clients avoid an unready Pod with 470165aa.
 KINDS = [({}, ["TCP"], True),
          ({"steellb.io/balance": "pods"}, ["TCP"], True),
          (KEY, ["TCP"], True),
+         (KEY | {"steellb.io/share": "any-backends"}, ["TCP", "UDP"], True),
+         (KEY, ["TCP", "UDP"], False),
+         ({}, ["TCP UDP"], False),
+         ({"steellb.io/yield": "early"}, ["TCP UDP"], False),
+         ({"steellb.io/yield": "late"}, ["TCP UDP"], False),
          ({"steellb.io/yield": "late"}, ["TCP"], False)]
 IPS = dict(zip((ip for i in range(1, 255) if natural_owner(ip := f"198.18.2.{i}", NODES) == "oak"), KINDS, strict=False))
 
@@ -71,18 +76,19 @@ class Site:
         return NODES[self.servers.index(server)]
 
 
-@pytest.mark.parametrize("setup", ["defaults", pytest.param("1a29b0bf", marks=pytest.mark.portability)])
-def test_a_flapping_probe_breaks_no_connection(net, setup):
+@pytest.mark.parametrize("setup", ["defaults", "without forwarding",
+                                   *(pytest.param(commit, marks=pytest.mark.portability) for commit in ("470165aa", "1a29b0bf"))])
+def test_clients_follow_a_flapping_probe(net, setup):
     if reason := netns.missing(("ip", "nft")):
         pytest.skip(reason)
     build_lab(net)
-    forwards = setup != "without forwarding"
+    forwards, is_mixed = setup != "without forwarding", setup in earlier.COMMITS
     with Wires(net, NODES) as wires, ControlPlane(net=net, ns="plane", address=PLANE) as plane, Speakers(net, plane, NODES) as speakers:
         site = Site(net, wires, plane)
         site.serve(["fir"])
         for name in reversed(NODES):  # fir has all IPs at first, and must give up those that do not follow the probes
             speakers.start(name, "--control-socket=" + wires.socket_path(name), *["--forward-connections"] * forwards,
-                           program=earlier.program_of(setup) if setup in earlier.COMMITS and name == "elm" else None)
+                           program=earlier.program_of(setup) if is_mixed and name == "elm" else None)
             if name == "fir":
                 speakers.until_owned(next(iter(IPS)), name)
         for name in NODES:
@@ -93,9 +99,11 @@ def test_a_flapping_probe_breaks_no_connection(net, setup):
         for serving in ["fir"], ["oak"], ["elm", "fir"], [], ["elm"], ["oak"], ["fir"]:
             site.serve(serving)
             time.sleep(1)  # an IP that must stay gets the time to move
-            for ip, (annotations, services, follows) in IPS.items():
-                is_balanced = forwards and "steellb.io/balance" in annotations
-                connections += site.connections_to(ip, (serving if is_balanced or (follows and setup == "defaults") else []) or ["oak"])
-                assert "UDP" not in services[-1] or site.node_of_flow(ip) == "oak", IPS[ip]
+            for ip, (annotations, services, followed) in IPS.items():
+                moves = not is_mixed and annotations.get("steellb.io/yield") != "late"
+                follows = moves or (forwards and "steellb.io/balance" in annotations) or (followed and setup == "470165aa")
+                made = site.connections_to(ip, (serving if follows else []) or ["oak"])
+                connections += made if forwards or not moves else []
+                assert "UDP" not in services[-1] or site.node_of_flow(ip) in ((serving if moves else []) or ["oak"]), IPS[ip]
             assert all(len(owners) == 1 for owners in speakers.owners_of_all(list(IPS)).values())
             assert broken(connections) == 0, serving

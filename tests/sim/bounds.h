@@ -11,7 +11,8 @@
  *              Local, an endpoint on a deleted Node does not count.
  *   able       It is allowed, and attached to the LAN. Its
  *              speaker has run for START_NS with a valid configuration, and was not told to end.
- *              By BGP it also has a session, and is not drained by force.
+ *              By BGP it also has a session, and is not drained by force. By Layer 2 it needs a
+ *              serving Pod for RESTART_NS after an attached node with one has lost its speaker.
  *   split      IP packets between some nodes are cut, lost or delayed; except for N1, also the
  *              AFTER_SPLIT_NS after that. A node that is off, paused or unplugged is no split:
  *              the others must do right among themselves.
@@ -153,6 +154,9 @@
  *                   frozen or silently unplugged for that long.
  *   L1-bystander    The same for any failure or isolation of    The same. The Service has several
  *                   one node, and an IP of another node.        addresses.
+ *   L1-primary      The same if a speaker is replaced within    The same, or a late yield.
+ *                   RESTART_NS, and its IP goes from a serving
+ *                   Pod to a node without one.
  *   L2-no-proxy     A node whose proxy has not started takes    Split, unclear. A node is behind.
  *                   an IP from a healthy node that forwards.    It has waited for STUCK_NS. That
  *                                                               node had stopped announcing it.
@@ -168,13 +172,17 @@
  *                   IP lacks a route or a single owner, or the  the hash: steady, shared or several
  *                   client's cache or MetalLB's hash names      addresses, terminating endpoints,
  *                   another node.                               a doubted node.
- *   L4-unready      After that time, the owner's Pod does not   No forwarding, a UDP or SCTP port,
- *                   serve or terminates, and an allowed node    a late yield, any-backends, a
- *                   has a better one.                           doubted node.
+ *   L4-unready      After that time, the owner has no serving   A late yield, any-backends, a
+ *                   Pod, and an allowed node has one. With an   doubted node.
+ *                   early yield, a Pod that stays is better. If
+ *                   a move is harmless, so is one without a
+ *                   starting neighbor, unless it is drained.
+ *   L4-drained      The owner is drained, and an undrained      The same.
+ *                   node has a Pod that is as good.
  *   L4-unsteered    After that time, a node announces a shared  The speakers run without
  *                   IP, and neither serves nor steers a Service forwarding.
  *                   on it that has endpoints.
- *   L4-detour       It lacks an endpoint of one, and another    Dual stack, remote nodes, a doubted
+ *   L4-detour       It lacks a serving Pod of one, and another  Dual stack, remote nodes, a doubted
  *                   allowed node has ready ones of all.         or drained node.
  *   process-*       A process crashes, never waits, ends by     A controller may end by itself.
  *                   itself, or outlasts SIGTERM by 30 s.
@@ -213,6 +221,7 @@ enum { WRITES_MAX = 150 };
 #define UNFIT_NS SECONDS(3)
 
 #define STALL_NS SECONDS(2)
+#define RESTART_NS MS(30200) /* a node without a serving Pod waits 30 s for another's speaker */
 #define QUIET_NS SECONDS(10)
 #define STALE_NS SECONDS(10)
 #define DEAD_BEST_NS SECONDS(15) /* gossip alone needs up to that long to notice a failure */

@@ -87,24 +87,28 @@ static json_t *build_service(int index, const json_t *settings)
     return json_pack("{s:{s:o}, s:o}", "metadata", "labels", labels, "spec", spec);
 }
 
+/* A node has at most two Pods of an application. `number` tells them apart. */
+static json_t *endpoint_of(int service, char family, int node, int number, char pod)
+{
+    const int app = service % APPS + number * APPS;
+    json_t *address = family == '4' ? json_sprintf("203.0.113.%d", 10 * (node + 1) + app)
+                                    : json_sprintf("2001:db8:d::%d:%d", node + 1, app + 1);
+
+    return json_pack("{s:[o], s:s, s:{s:b, s:b, s:b}}", "addresses", address, "nodeName",
+                     host_name(node), "conditions", "ready", pod != 'S' && pod != 'T', "serving",
+                     pod != 'S' && pod != 'U', "terminating", pod == 'T' || pod == 'P');
+}
+
 static json_t *endpoints_of(int service, char family)
 {
     const char *pods = state.pods[service % APPS];
     json_t *endpoints = json_array();
 
     for (int n = 0; n < cluster_shape()->nodes && pods[n] != '\0'; n++) {
-        json_t *address;
-
-        if (pods[n] == '-')
-            continue;
-        address = family == '4' ? json_sprintf("203.0.113.%d", 10 * (n + 1) + service % APPS)
-                                : json_sprintf("2001:db8:d::%d:%d", n + 1, service % APPS + 1);
-        json_array_append_new(endpoints,
-                              json_pack("{s:[o], s:s, s:{s:b, s:b, s:b}}", "addresses", address,
-                                        "nodeName", host_name(n), "conditions", "ready",
-                                        pods[n] != 'S' && pods[n] != 'T', "serving",
-                                        pods[n] != 'S' && pods[n] != 'U', "terminating",
-                                        pods[n] == 'T' || pods[n] == 'P'));
+        if (pods[n] != '-')
+            json_array_append_new(endpoints, endpoint_of(service, family, n, 0, pods[n]));
+        if (pods[n] == 'M')
+            json_array_append_new(endpoints, endpoint_of(service, family, n, 1, 'U'));
     }
     return endpoints;
 }

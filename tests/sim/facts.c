@@ -145,12 +145,13 @@ static struct service_facts read_service(const struct api_object *o)
     s.sharing_key = json_annotation(o->json, "metallb.io/" ANNOTATION_SHARING);
     s.sharing_key = s.sharing_key != NULL ? s.sharing_key : "";
     s.is_local = str_eq(json_text_at(o->json, "spec.externalTrafficPolicy"), "Local");
-    s.may_follow_probes = !str_eq(json_annotation(o->json, ANNOTATION_YIELD), "late");
+    s.is_late = str_eq(json_annotation(o->json, ANNOTATION_YIELD), "late");
+    s.is_early = str_eq(json_annotation(o->json, ANNOTATION_YIELD), "early");
     json_array_foreach(json_at(o->json, "spec.ports"), i, item)
     {
         const char *protocol = json_text_at(item, "protocol");
 
-        s.may_follow_probes &= !str_eq(protocol, "UDP") && !str_eq(protocol, "SCTP");
+        s.has_datagrams |= str_eq(protocol, "UDP") || str_eq(protocol, "SCTP");
     }
     s.takes_any_backends = str_eq(json_annotation(o->json, ANNOTATION_SHARE), "any-backends");
     count = json_annotation(o->json, ANNOTATION_ADDRESSES);
@@ -197,6 +198,7 @@ static struct endpoint_facts read_endpoints(int service)
             e.staying |= is_ready && stays ? node : 0;
             e.healthy |= serves && stays ? node : 0;
             e.ending |= serves && !stays ? node : 0;
+            e.starting |= is_ready && !serves ? node : 0;
         }
     }
     e.ready = e.staying == 0 || e.ending == 0 ? e.staying : e.healthy != 0 ? e.healthy : e.ending;

@@ -21,7 +21,8 @@ struct service_facts {
     const char *sharing_key; /* "": none */
     unsigned ports;          /* a bit for each */
     bool is_local, has_v4, has_v6;
-    bool may_follow_probes;  /* it has only TCP ports, and does not yield late */
+    bool is_late, is_early;  /* ANNOTATION_YIELD */
+    bool has_datagrams;      /* a UDP or SCTP port */
     bool takes_any_backends; /* ANNOTATION_SHARE */
     int wanted;              /* addresses of each family */
     const char *app;         /* its selector */
@@ -32,6 +33,7 @@ struct endpoint_facts {
     unsigned staying;         /* those with one that is ready, and does not terminate */
     unsigned ready;           /* those to which the others yield */
     unsigned healthy, ending; /* those with a Pod that passes its probe, and stays or does not */
+    unsigned starting;        /* those with a published Pod that does not pass it */
 };
 
 struct pool_facts {

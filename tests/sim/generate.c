@@ -344,6 +344,20 @@ static void wait_for_calm(struct generator *g, int64_t duration)
     g->delay = later_of(g->faults_end - g->now, 0) + duration;
 }
 
+/* One of the published Pods serves, and the speaker of its node is replaced. */
+static void restart_primary(struct generator *g)
+{
+    const int node = below(g, g->script->shape.nodes), away_ms = 500 << below(g, 8);
+    char on[NODES_MAX + 1] = "";
+
+    memset(on, 'U', NODES_MAX);
+    on[node] = 'R';
+    add_pods(g, below(g, 3), on);
+    wait_for_calm(g, SECONDS(12));
+    add_line(g, arena_printf(g->script->arena, "stop n%d how=term for=%d", node, away_ms));
+    wait_for_calm(g, SECONDS(2));
+}
+
 /* One fault in a quiet cluster, so that nothing else can explain a move. */
 static void add_single_fault(struct generator *g)
 {
@@ -516,8 +530,9 @@ static const struct choice {
      .pattern = "stop n$N how=crash for=$D proxy=<2000|8000|20000|8000 early=1>"},
     {SINGLE, LAYER_2, 3, .fn = add_single_fault},
     {FORWARDING, SERVICE, 4, .pattern = "forwarding n$N for=<1500|4000|15000>"},
-    {PUBLISHED, ENDPOINTS, 4, .pattern = "pods a<0|1|2> on=<R|P|U|-><R|P|U|-><R|P|T>"},
+    {PUBLISHED, ENDPOINTS, 4, .pattern = "pods a<0|1|2> on=<R|P|U|M|-><R|P|U|M|-><R|P|T|M>"},
     {PUBLISHED, LOCAL, 4, .fn = flap_probes},
+    {PUBLISHED, TERM, 2, .fn = restart_primary},
     {BACKENDS, SERVICE, 4, .pattern = "apply s$S steellb.io/share=<any-backends|any-backends|>"},
     {NODE_IPS, SERVICE, 12, .pattern = "apply s$S metallb.io/address-pool=<p5|p5|p5|>"},
     {NODE_IPS, SERVICE, 8, .pattern = "apply n$N unready=1", .undo = "apply n$= unready="},

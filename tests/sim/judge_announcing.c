@@ -39,8 +39,9 @@ struct record {
     bool is_former;   /* no longer in the prefix of its pool, and announced for another hour */
     int64_t unclear_until;
 
-    unsigned ready;           /* nodes with a ready endpoint */
-    unsigned healthy, ending; /* struct endpoint_facts; 0 if no probe may move the IP */
+    unsigned ready; /* nodes with a ready endpoint */
+    struct grades grades;
+    bool is_graded_by_forwarding; /* a failure of forwarding changes which Pods are preferred */
     unsigned draining;
     struct endpoint_facts of_group[SERVICES]; /* sharing_group_of; only those of Local Services */
     unsigned group;
@@ -144,8 +145,9 @@ static unsigned read_group(struct record *r, struct ip ip)
         const struct endpoint_facts *e = &facts()->endpoints[i], was = r->of_group[i];
 
         r->of_group[i] = is_member && is_local ? *e : (struct endpoint_facts){0};
-        stamp(r->changed_at,
-              (was.ready ^ r->of_group[i].ready) | (was.serving ^ r->of_group[i].serving));
+        stamp(r->changed_at, (was.ready ^ r->of_group[i].ready) |
+                                 (was.serving ^ r->of_group[i].serving) |
+                                 (was.healthy ^ r->of_group[i].healthy));
         if (is_member)
             serving |= is_local || e->serving == 0 ? e->serving : EVERY_NODE;
     }
@@ -191,25 +193,38 @@ static unsigned read_services(struct record *r, struct ip ip)
     return serving;
 }
 
-/* A probe is a cause for a move only if no Service on the IP would lose connections by it. */
+/* A Pod that serves loses the IP only if every Service on it can afford that, or has asked for it.
+ */
 static void read_probes(struct record *r)
 {
-    bool follows = r->is_local && r->group == 0 && !cluster_shape()->no_forwarding;
-    unsigned healthy = 0, ending = 0;
+    const struct grades was = r->grades;
+    bool follows = r->is_local && r->group == 0, yields = true, is_harmless = true;
+    unsigned healthy = 0, ending = 0, starting = 0;
 
     for (unsigned rest = r->services; rest != 0; rest &= rest - 1) {
-        follows &= facts()->services[__builtin_ctz(rest)].may_follow_probes;
-        healthy |= facts()->endpoints[__builtin_ctz(rest)].healthy;
-        ending |= facts()->endpoints[__builtin_ctz(rest)].ending;
+        const struct service_facts *s = &facts()->services[__builtin_ctz(rest)];
+        const struct endpoint_facts *e = &facts()->endpoints[__builtin_ctz(rest)];
+        const bool keeps_connections = !s->has_datagrams && !cluster_shape()->no_forwarding;
+
+        follows &= !s->is_late;
+        yields &= keeps_connections || s->is_early;
+        is_harmless &= keeps_connections;
+        healthy |= e->healthy;
+        ending |= e->ending;
+        starting |= e->starting;
     }
-    if (follows && (r->healthy | r->ending) != 0)
-        stamp(r->changed_at, (healthy ^ r->healthy) | (ending ^ r->ending));
-    else if (follows && (healthy | ending) != r->objects.serving)
-        stamp(r->changed_at, healthy | ending);
-    r->healthy = follows ? healthy : 0;
-    r->ending = follows ? ending : 0;
-    if (r->healthy != 0)
-        r->objects.ready = r->healthy;
+    r->grades = (struct grades){0};
+    r->is_graded_by_forwarding = r->objects.ready != r->objects.serving;
+    if (!follows)
+        return;
+    r->grades = (struct grades){healthy | ending, yields ? healthy : 0,
+                                is_harmless ? healthy & starting : 0};
+    r->is_graded_by_forwarding = (ending | r->grades.mixed) != 0;
+    if (was.serving != 0 || r->grades.serving != r->objects.serving)
+        stamp(r->changed_at, (was.serving ^ r->grades.serving) | (was.healthy ^ r->grades.healthy));
+    stamp(r->changed_at, was.mixed ^ r->grades.mixed);
+    if (healthy != 0)
+        r->objects.ready = healthy;
 }
 
 /* Speakers go on with the last valid configuration. */
@@ -315,10 +330,25 @@ static void fail_at(const struct look *l, const char *rule, unsigned nodes, cons
                  nodes_format(nodes).s, what);
 }
 
+/* A running node with a serving Pod has lost its speaker a short time ago. */
+static bool may_await_speaker(const struct look *l)
+{
+    const struct circumstances *c = l->c;
+    unsigned rest = l->record->grades.serving & l->track->allowed & c->attached & ~c->healthy;
+
+    for (; rest != 0; rest &= rest - 1) {
+        if (l->now < c->nodes[__builtin_ctz(rest)].changed_at + RESTART_NS)
+            return true;
+    }
+    return false;
+}
+
 static unsigned able_nodes(const struct look *l)
 {
     unsigned able = l->track->allowed & (l->c->healthy | l->c->held);
 
+    if (l->protocol == LAYER2 && may_await_speaker(l))
+        able &= l->record->grades.serving;
     for (int n = 0; l->protocol == BGP && able >> n != 0; n++) {
         if (!router_has_session(n) || (facts()->drained & NODE_BIT(n)) != 0)
             able &= ~NODE_BIT(n);
@@ -536,7 +566,7 @@ static bool has_terminating(const struct record *r)
         if (r->of_group[i].ready != r->of_group[i].serving)
             return true;
     }
-    return r->objects.ready != r->objects.serving;
+    return r->is_graded_by_forwarding;
 }
 
 static bool has_cause(const struct look *l, int from, int to)
@@ -605,7 +635,8 @@ static bool has_cause(const struct look *l, int from, int to)
         return true;
     if (r->is_steady &&
         r->steady_since < l->c->nodes[from].view_from - (l->c->bad_proxies != 0 ? PROXY_NS : 0))
-        return r->is_local && (r->ready & r->objects.ready & NODE_BIT(from)) == 0;
+        return r->is_local &&
+               (r->ready & r->objects.ready & ~r->grades.mixed & NODE_BIT(from)) == 0;
     for (int node = 0; node < NODES_MAX; node++) {
         bool was_awaited = !r->is_steady && (l->c->behind & NODE_BIT(node)) != 0;
 
@@ -688,8 +719,7 @@ static void check_liveness(const struct look *l)
     const struct record *r = l->record;
     struct served s = {.objects = &r->objects,
                        .able = {r->tracks[LAYER2].able, r->tracks[BGP].able},
-                       .healthy = r->healthy,
-                       .ending = r->ending,
+                       .grades = r->grades,
                        .is_several = r->is_several,
                        .is_unclear = l->is_unclear};
 

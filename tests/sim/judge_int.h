@@ -85,11 +85,18 @@ void filters_look(const struct circumstances *c, const struct address *a, unsign
 
 /* --- judge_liveness.c: L1 to L4 --- */
 
+/* The nodes of each grade of Pods. All sets are empty if no probe may move the IP. */
+struct grades {
+    unsigned serving; /* with a Pod that passes its probe */
+    unsigned healthy; /* with one that also stays, if terminating Pods yield */
+    unsigned mixed;   /* with a starting Pod beside that, if a move is harmless */
+};
+
 struct served {
     const struct client_objects *objects;
     unsigned able[PROTOCOLS];
-    unsigned healthy, ending; /* struct endpoint_facts; 0 if no probe may move the IP */
-    struct ip hashed;         /* the IP whose hash alone elects the node; else IP_NONE */
+    struct grades grades;
+    struct ip hashed; /* the IP whose hash alone elects the node; else IP_NONE */
     bool is_several, is_unclear;
 };
 

@@ -23,6 +23,7 @@ static struct {
     struct watched all[ADDRESSES_MAX];
     int64_t step_at;
     unsigned keepers; /* nodes that must keep their IPs until the next step */
+    unsigned primary; /* a node that must not lose one to a node without a serving Pod */
 } state;
 
 static void fail(const char *rule, const struct address *a, unsigned nodes, const char *what)
@@ -71,6 +72,11 @@ void liveness_on_step(const struct circumstances *c, const struct step *s)
                     (c->doubted | c->bad_proxies) == 0 && c->busy_at < clock_now() - CAUSE_NS;
 
     state.keepers = is_quiet ? keepers_in(s) : 0;
+    state.primary = 0;
+    if (is_quiet && str_eq(s->verb, "stop") && s->target[0] == 'n' &&
+        step_choice(s, "how", "term|kill|pause|crash|freeze") == 0 &&
+        MS(step_number(s, "for", 1000)) <= RESTART_NS - START_NS)
+        state.primary = NODE_BIT(index_of_name(s->target, cluster_shape()->nodes));
     state.step_at = clock_now();
     for (size_t i = 0; i < wire_count(); i++)
         state.all[i].keeper = state.all[i].cached;
@@ -91,6 +97,9 @@ static void check_move(const struct circumstances *c, const struct address *a,
         s->objects->serving != 0 && (from | a->claimed) != 0 ? cached_node(a) : 0;
     if (to == 0 || (from & s->objects->allowed[LAYER2] & s->objects->ready) == 0)
         return;
+    if ((from & state.primary & state.all[a->index].keeper & s->grades.serving) != 0 &&
+        (to & s->grades.serving) == 0)
+        fail("L1-primary", a, to, "takes it without a serving Pod while a speaker restarts");
     if (must_keep && state.keepers == all_nodes())
         fail("L1-stall", a, from, "loses it because a speaker was down for a moment");
     else if (must_keep && !s->is_several)
@@ -178,6 +187,29 @@ static unsigned elected(unsigned candidates, struct ip ip)
     return winner;
 }
 
+static unsigned prefer(unsigned candidates, unsigned better)
+{
+    return (candidates & better) != 0 ? candidates & better : candidates;
+}
+
+/* Serving Pods come first, then a drain counts, and only then a starting neighbor. */
+static void check_grades(const struct address *a, const struct served *s)
+{
+    const unsigned owners = a->nodes[LAYER2];
+    const unsigned serving =
+        prefer(s->objects->allowed[LAYER2] & s->grades.serving, s->grades.healthy);
+    const unsigned undrained = prefer(serving, ~facts()->draining);
+    const unsigned best = prefer(undrained, ~s->grades.mixed);
+
+    if (serving == 0)
+        return;
+    if ((owners & best) == 0)
+        fail((owners & serving) != 0 && (owners & undrained) == 0 ? "L4-drained" : "L4-unready", a,
+             owners, "answers, and another allowed node is better");
+    if (s->hashed.family != IP_NONE && owners != elected(best, s->hashed))
+        fail("L4-misplaced", a, owners, "answers, and the hash prefers another serving Pod");
+}
+
 static void check_calm(const struct circumstances *c, const struct address *a,
                        const struct served *s)
 {
@@ -185,7 +217,6 @@ static void check_calm(const struct circumstances *c, const struct address *a,
     unsigned owners = a->nodes[LAYER2], candidates = o->allowed[LAYER2];
     unsigned routers = o->allowed[BGP] & ~facts()->drained;
     unsigned preferred = candidates & ~facts()->draining;
-    const unsigned serving = candidates & ((candidates & s->healthy) != 0 ? s->healthy : s->ending);
 
     if (candidates != 0 && (__builtin_popcount(owners) != 1 || (owners & candidates) == 0))
         fail("L4-unserved", a, owners, "answers, instead of one allowed node");
@@ -194,10 +225,11 @@ static void check_calm(const struct circumstances *c, const struct address *a,
     if (routers != 0 && (a->nodes[BGP] & o->allowed[BGP]) == 0)
         fail("L4-unrouted", a, routers, "could send a route, and no node has");
     if (candidates != 0 && s->hashed.family != IP_NONE && o->ready == o->serving &&
-        c->doubted == 0 && owners != elected(preferred != 0 ? preferred : candidates, s->hashed))
+        s->grades.mixed == 0 && c->doubted == 0 &&
+        owners != elected(preferred != 0 ? preferred : candidates, s->hashed))
         fail("L4-misplaced", a, owners, "answers, and a new cluster would elect another node");
-    if (serving != 0 && c->doubted == 0 && (owners & serving) == 0)
-        fail("L4-unready", a, owners, "answers, and another allowed node has a better Pod");
+    if (c->doubted == 0)
+        check_grades(a, s);
     sharing_check_calm(a, c->doubted == 0 ? preferred : 0);
 }
 

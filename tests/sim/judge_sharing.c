@@ -49,7 +49,7 @@ static void check_steering(const struct address *a, const struct service_facts *
 void sharing_check_calm(const struct address *a, unsigned preferred)
 {
     unsigned with_all = preferred, serving_all = ~0U, count = 0;
-    bool is_plain = network_topology()->remote == 0;
+    bool is_plain = network_topology()->remote == 0, is_late = false;
 
     for (int i = 0; i < SERVICES; i++) {
         const struct service_facts *s = &facts()->services[i];
@@ -57,6 +57,7 @@ void sharing_check_calm(const struct address *a, unsigned preferred)
         count += service_has(s, a->ip);
         if (service_has(s, a->ip) && !s->takes_any_backends)
             return;
+        is_late = is_late || (service_has(s, a->ip) && s->is_local && s->is_late);
         is_plain = is_plain && (!service_has(s, a->ip) || s->ip_count == 1);
     }
     for (int i = 0; i < SERVICES && count > 1; i++) {
@@ -68,6 +69,10 @@ void sharing_check_calm(const struct address *a, unsigned preferred)
         check_steering(a, s, e->serving);
         with_all &= e->ready;
         serving_all &= e->serving;
+        if (!is_late && (e->healthy | e->ending) != 0) {
+            with_all &= e->healthy | e->ending;
+            serving_all &= e->healthy | e->ending;
+        }
     }
     if (is_plain && with_all != 0 && (a->nodes[LAYER2] & ~serving_all) != 0)
         verdict_fail("L4-detour", "%s: %s has endpoints of all its Services, but %s answers",

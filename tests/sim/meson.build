@@ -62,6 +62,8 @@ test('sim/sharing', sim, args: ['--seed', '7000000', '--count', sanitized ? '1' 
   suite: 'sim', timeout: 300)
 test('sim/probes', sim, args: ['--seed', '8000000', '--count', sanitized ? '1' : '10', '--dense', '--always', 'published,local,calm,endpoints'],
   suite: 'sim', timeout: 300)
+test('sim/primaries', sim, args: ['--seed', '9000000', '--count', sanitized ? '1' : '10', '--dense', '--always', 'published,local,calm,drain,term'],
+  suite: 'sim', timeout: 300)
 test('sim/histories', sim, args: [meson.current_source_dir() / 'histories'], suite: ['sim', 'long'], timeout: 300)
 test('sim/annotations', find_program('/usr/bin/python3', 'python3'), args: [files('test_annotations.py'), sim], suite: 'sim')
 if not sanitized

@@ -40,6 +40,8 @@ const char *feature_title(enum feature f)
         return "waiting for a serving Pod in rolling updates";
     case FEATURE_SERVING_FIRST:
         return "preferring nodes with a serving Pod";
+    case FEATURE_SERVING_ALWAYS:
+        return "preferring serving Pods with UDP ports or without forwarding";
     }
     return feature_name(f);
 }

@@ -21,6 +21,7 @@ static const char *const names[FEATURES] = {
     [FEATURE_BALANCE] = "balance",
     [FEATURE_SERVING_YIELD] = "serving-yield",
     [FEATURE_SERVING_FIRST] = "serving-first",
+    [FEATURE_SERVING_ALWAYS] = "serving-always",
 };
 
 const char *feature_name(enum feature f)

@@ -28,8 +28,9 @@ enum feature {
     FEATURE_BALANCE,        /* decide/decide_balance.h */
     FEATURE_SERVING_YIELD,  /* a serving Pod yields only to a serving Pod */
     FEATURE_SERVING_FIRST,  /* Layer 2 prefers the nodes whose Pods serve */
+    FEATURE_SERVING_ALWAYS, /* it does so with any ports, and without forwarding */
 };
-enum { FEATURES = FEATURE_SERVING_FIRST + 1 };
+enum { FEATURES = FEATURE_SERVING_ALWAYS + 1 };
 
 #define CAPABILITY(feature) (UINT32_C(1) << (feature))
 #define CAPABILITIES_ALL (CAPABILITY(FEATURES) - 1)

@@ -455,7 +455,7 @@ static void on_proxy_startup(void *arg)
     decide_again(a);
 }
 
-static void on_drain_delay_over(void *arg)
+static void on_delay_over(void *arg)
 {
     decide_again(arg);
 }
@@ -768,7 +768,8 @@ int announcer_new(struct announcer **ret, const struct announcer_options *option
     moves_init(&a->moves, options->node);
     timer_init(&a->sessions_changed, options->base, LOOP_PRIORITY_USUAL, on_own_state, a);
     med_failover_init(&a->med, options->base, update_med, a);
-    drain_clock_init(&a->drain, options->base, options->drain_delay_ns, on_drain_delay_over, a);
+    drain_clock_init(&a->drain, options->base, options->drain_delay_ns, on_delay_over, a);
+    restart_wait_init(&a->restart_wait, options->base, on_delay_over, a);
     if (options->proxy_wait_ns > 0)
         a->proxies = proxy_health_new(
             &(struct proxy_health_options){.base = options->base, .changed = on_proxy, .arg = a});
@@ -824,6 +825,7 @@ void announcer_stop(struct announcer *a)
     a->peering = peering_free(a->peering);
     announcer_close_returns(a);
     timer_stop(&a->sessions_changed);
+    restart_wait_done(&a->restart_wait);
     a->l2 = l2_free(a->l2);
     pool_links_done(&a->pool_links);
     while (a->replaced != NULL) {

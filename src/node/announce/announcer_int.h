@@ -12,6 +12,7 @@
 #include "announce/pool_links.h"
 #include "announce/proxy_health.h"
 #include "announce/proxy_startup.h"
+#include "announce/restart_wait.h"
 #include "announce/shutdown.h"
 #include "base/log.h"
 #include "base/timer.h"
@@ -51,6 +52,7 @@ struct announcer {
                             since the last flush */
     struct drain_clock drain;
     struct med_failover med;
+    struct restart_wait restart_wait;
     struct shutdown shutdown;
     struct moves moves;
     struct adoption_log adoptions;

@@ -421,6 +421,16 @@ static bool has_remote_owner(const struct announcer *a, const struct announced *
            !decide_is_near(w, &w->nodes[node], verdict->ips[0]);
 }
 
+/* With `steellb run`, a host stops forwarding when the process ends. */
+static bool awaits_restart(struct announcer *a, const struct handover_question *q,
+                           uint32_t predecessor)
+{
+    return q->has_controller && a->membership != NULL &&
+           !announced_by(q->announced, ANNOUNCE_LAYER2) &&
+           restart_wait_holds(&a->restart_wait, membership_peers(a->membership), q->verdict,
+                              predecessor);
+}
+
 /* --- a Service --- */
 
 static void withdraw_all(struct announcer *a, struct announced *s, const char *reason)
@@ -484,12 +494,13 @@ static bool put_protocol(struct announcer *a, struct announced *s, enum announce
         .is_unsure = is_unsure(a),
         .has_controller = a->feed->view != NULL,
     };
+    const enum pod_grade grade = verdict->l2.grade;
     struct handover_service service = {.announced = s,
                                        .verdict = verdict,
                                        .protocol = protocol,
                                        .is_shared = verdict->is_shared,
                                        .endpoints_hash = verdict->endpoints_hash,
-                                       .follows_probes = verdict->l2.grade >= PODS_SERVE,
+                                       .follows_probes = grade >= PODS_SERVE ? grade : PODS_ANY,
                                        .is_routed = question.is_routed,
                                        .count = verdict->ip_count};
     CLEANUP(xfreep) struct handover_address *addresses = NULL;
@@ -508,6 +519,8 @@ static bool put_protocol(struct announcer *a, struct announced *s, enum announce
     if (wish.obstacle == OBSTACLE_PROXY_STARTS && protocol == ANNOUNCE_LAYER2 &&
         has_remote_owner(a, s, verdict))
         wish.obstacle = OBSTACLE_NONE;
+    if (wish.role == ROLE_ELECTED && awaits_restart(a, &question, wish.predecessor))
+        wish.obstacle = OBSTACLE_IN_USE;
     service.addresses = addresses = xcalloc(service.count, sizeof(*addresses));
     for (size_t i = 0; i < service.count; i++) {
         addresses[i] = (struct handover_address){.ip = verdict->ips[i], .wish = wish};

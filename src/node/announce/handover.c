@@ -43,7 +43,7 @@ struct party {
     struct handover_wish wish;
     struct ip first; /* address of the Service, by which its nodes are ranked */
     uint64_t endpoints_hash;
-    bool follows_probes;
+    enum pod_grade follows_probes;
     bool has_siblings; /* the Service has further addresses */
     bool is_lasting;   /* the address is shared, or not announced like the others of the Service */
     bool is_announced; /* as of the last put */
@@ -356,15 +356,16 @@ static bool have_same_endpoints(const struct record *r)
 /*
  * Services on one address elect different nodes if their first addresses differ. The election of a
  * dual-stack Service then counts, so that its addresses stay together; of several, that with the
- * lowest first address. Before that, a probe must not move a Service that cannot afford it, such as
- * one with UDP flows. Returns less than 0 if that of `a` counts.
+ * lowest first address. Before that, the election that asks the least of the Pods counts. That
+ * keeps UDP flows with a Pod that still serves, for example. Returns less than 0 if that of `a`
+ * counts.
  */
 static int election_cmp(const struct party *a, const struct party *b)
 {
     if (elects(a) != elects(b))
         return elects(a) ? -1 : 1;
     if (a->follows_probes != b->follows_probes)
-        return a->follows_probes ? 1 : -1;
+        return a->follows_probes > b->follows_probes ? 1 : -1;
     if (a->has_siblings != b->has_siblings)
         return a->has_siblings ? -1 : 1;
     return ip_cmp(a->first, b->first);

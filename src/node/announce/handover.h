@@ -48,8 +48,9 @@ struct handover_service {
     enum announce_protocol protocol;
     bool is_shared;
     uint64_t endpoints_hash; /* struct node_verdict */
-    bool follows_probes;     /* its Layer 2 election has preferred serving Pods */
-    bool is_routed;          /* struct handover_question */
+    /* The grade of its Layer 2 election if that has preferred serving Pods, or else PODS_ANY. */
+    enum pod_grade follows_probes;
+    bool is_routed; /* struct handover_question */
     struct handover_address *addresses;
     size_t count;
     bool is_overdue; /* a result: it begins, though the proxy does not forward it */

@@ -89,7 +89,9 @@ enum handover_obstacle {
     OBSTACLE_PROXY_ASKED,   /* its first answer is pending */
     OBSTACLE_PROXY_REFUSES, /* it reports "not ready" */
     OBSTACLE_PROXY_STARTS,  /* it does not run yet; proxy_startup.h limits how long this lasts */
-    OBSTACLE_IN_USE,        /* another host or process has the address, or the probe is running */
+    /* Another host or process has the address, or the probe is running. That host can be the
+     * previous node, without its speaker (restart_wait.h). */
+    OBSTACLE_IN_USE,
 };
 
 /* Does another node announce the address? */

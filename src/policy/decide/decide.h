@@ -112,6 +112,17 @@ bool decide_pod_has_ended(const struct pod *p);
  */
 struct decide_world decide_world_alive(const struct decide_world *w, size_t node, struct arena *a);
 
+/* With policy Local, what the Pods of a node must offer, from the least to the most. An election
+ * asks for the most that a candidate has. */
+enum pod_grade {
+    PODS_ANY,     /* an endpoint counts */
+    PODS_TAKE,    /* terminating Pods yield to one of them (decide_yields) */
+    PODS_SERVE,   /* one serves; this grade and the next two depend on decide_top_grade */
+    PODS_HEALTHY, /* one serves, and does not terminate */
+    PODS_CLEAN,   /* in addition, kube-proxy uses only such Pods there */
+};
+enum { POD_GRADES = PODS_CLEAN + 1 };
+
 /* A Service with its addresses. */
 struct decide_service {
     const struct object *service;
@@ -119,12 +130,12 @@ struct decide_service {
     const struct pool *pool; /* of its addresses; NULL without, and every verdict is empty */
     const struct ip *addrs;  /* in the order of the status; the first decides the election */
     size_t addr_count;
-    const char *home;    /* planned home node, not yet in the annotation; may be NULL */
-    bool is_held_back;   /* plan/plan.c: it shares its address with a Service that does not yield */
-    bool ignores_probes; /* likewise, with one that does not prefer serving Pods */
-    const struct sharing *sharing; /* decide_sharing.h; NULL: the ordinary election applies */
-    bool is_balanced;              /* decide_balance.h */
-    const char *unbalanced;        /* why not, if the Service asks for it; otherwise NULL */
+    const char *home;  /* planned home node, not yet in the annotation; may be NULL */
+    bool is_held_back; /* plan/plan.c: it shares its address with a Service that does not yield */
+    enum pod_grade shared_top_grade; /* likewise, their lowest decide_top_grade; PODS_ANY: unset */
+    const struct sharing *sharing;   /* decide_sharing.h; NULL: the ordinary election applies */
+    bool is_balanced;                /* decide_balance.h */
+    const char *unbalanced;          /* why not, if the Service asks for it; otherwise NULL */
 };
 
 /* True for externalTrafficPolicy Local; any other value means Cluster. */
@@ -141,11 +152,12 @@ bool decide_has_datagrams(const struct service *s); /* a UDP or SCTP port */
 bool decide_yields(const struct decide_world *w, const struct decide_service *s);
 
 /*
- * With policy Local, returns true if Layer 2 prefers serving Pods to those that are only published.
- * A Pod that fails its probe may still work, and the probe may flap. So this requires that a move
- * breaks no connection, even if the Service asks for an early yield.
+ * Returns the best grade that the Layer 2 election asks for. With policy Local it is at least
+ * PODS_SERVE, unless the Service yields late or a speaker is too old for that. The higher grades
+ * take an IP from a Pod that still serves. So PODS_HEALTHY requires an early yield, and PODS_CLEAN
+ * requires that a move breaks no connection.
  */
-bool decide_prefers_serving(const struct decide_world *w, const struct decide_service *s);
+enum pod_grade decide_top_grade(const struct decide_world *w, const struct decide_service *s);
 
 /* The first node to which the address belongs, or -1. */
 int decide_address_owner(const struct decide_world *w, struct ip address);
@@ -211,17 +223,6 @@ enum l2_rules decide_l2_rules(const struct decide_world *w);
  * verdicts would grow with Services times nodes. */
 enum { L2_NODES_LISTED = 100 };
 
-/* With policy Local, what the Pods of a node must offer, from the least to the most. An election
- * asks for the most that a candidate has. */
-enum pod_grade {
-    PODS_ANY,     /* an endpoint counts */
-    PODS_TAKE,    /* terminating Pods yield to one of them (decide_yields) */
-    PODS_SERVE,   /* one serves; this grade and the next two need decide_prefers_serving */
-    PODS_HEALTHY, /* one serves, and does not terminate */
-    PODS_CLEAN,   /* in addition, kube-proxy uses only such Pods there */
-};
-enum { POD_GRADES = PODS_CLEAN + 1 };
-
 struct l2_verdict {
     enum l2_rules rules;
     const struct l2_attachment *const
@@ -271,6 +272,11 @@ struct l2_own l2_own_of(const struct l2_verdict *v, int node, struct arena *a);
 /* Returns the reason for any node, given the Service's verdict. */
 enum l2_reason decide_l2_reason(const struct decide_world *w, const struct decide_service *s,
                                 const struct l2_verdict *v, size_t node);
+
+/* Whether the winner has no serving Pod, while `node` has one and is allowed to announce the IP. It
+ * does not matter whether that node has a speaker. */
+bool decide_l2_serves_better(const struct decide_world *w, const struct decide_service *s,
+                             const struct l2_verdict *v, size_t node);
 
 /* How well a node could go on announcing an address for which another one is elected. */
 enum l2_fitness {

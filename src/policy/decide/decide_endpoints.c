@@ -84,7 +84,7 @@ static struct bitset takers_of(const struct endpoint_sum *sum, const struct serv
 }
 
 static void grade_by_probes(struct endpoint_sum *sum, const struct serving *serving,
-                            struct arena *a)
+                            enum pod_grade top, struct arena *a)
 {
     const struct bitset *nodes = &sum->nodes;
 
@@ -97,6 +97,8 @@ static void grade_by_probes(struct endpoint_sum *sum, const struct serving *serv
         if (bitset_has(&serving->staying, i) && !bitset_has(&serving->failing, i))
             bitset_add(&sum->graded[PODS_CLEAN], i);
     }
+    for (int grade = PODS_CLEAN; grade > (int)top; grade--)
+        sum->graded[grade] = (struct bitset){0};
 }
 
 void decide_endpoints(struct endpoint_sum *ret, const struct decide_world *w,
@@ -115,8 +117,10 @@ void decide_endpoints(struct endpoint_sum *ret, const struct decide_world *w,
     sum.graded[PODS_ANY] = sum.nodes;
     if (!bitset_is_empty(&sum.ready) && decide_yields(w, s))
         sum.graded[PODS_TAKE] = takers_of(&sum, &serving, w);
-    if (!bitset_is_empty(&serving.failing) && decide_prefers_serving(w, s))
-        grade_by_probes(&sum, &serving, a);
+    /* An assumption changes MetalLB's result only for a Service that asks for unready Pods. */
+    if (!bitset_is_empty(&serving.failing) &&
+        (!w->assumes_forwarding || s->service->service.publish_not_ready_addresses))
+        grade_by_probes(&sum, &serving, decide_top_grade(w, s), a);
     *ret = sum;
 }
 

@@ -39,6 +39,8 @@ bool decide_wants_home(const struct decide_service *s, const struct l2_verdict *
 bool decide_all_are_ours(const struct decide_world *w, enum l2_rules rules);
 
 bool decide_is_active(const struct decide_world *w, enum feature f);
+/* FEATURE_SERVING_ALWAYS is active, or a plan of files assumes that it is. */
+bool decide_serving_always_wins(const struct decide_world *w);
 
 bool decide_has_address(const struct decide_service *s);
 int decide_age_cmp(const struct decide_service *x,

@@ -28,6 +28,7 @@ struct l2_question {
     struct endpoint_sum endpoints;
     bool local;            /* a candidate needs an endpoint of its own */
     bool has_node_address; /* an address belongs to a node, and that matters */
+    enum pod_grade lowest; /* the last grade that gets a round */
     struct arena *arena;
 };
 
@@ -84,6 +85,13 @@ static enum l2_reason l2_reason_of(const struct l2_question *q, const struct l2_
 
 /* --- 2. the ranking --- */
 
+static uint64_t group_fitness(const struct sharing *group, size_t node)
+{
+    if (group == NULL)
+        return 0;
+    return group->serving_fitness != NULL ? group->serving_fitness[node] : group->fitness[node];
+}
+
 static struct l2_candidate candidate_of(const struct l2_question *q, const struct l2_verdict *v,
                                         size_t node)
 {
@@ -96,7 +104,7 @@ static struct l2_candidate candidate_of(const struct l2_question *q, const struc
         .reason = l2_reason_of(q, v, node),
         .is_near = near,
         .may_be_near = has_subnets && !near && n->has_more,
-        .fitness = q->s->sharing != NULL ? q->s->sharing->fitness[node] : 0,
+        .fitness = group_fitness(q->s->sharing, node),
         .ranks_last = n->ranks_last && decide_is_active(q->w, FEATURE_LAST_RESORT),
         .is_drained = n->drain != NODE_DRAIN_NO && decide_is_active(q->w, FEATURE_DRAIN),
         .is_home = v->home == (int)node,
@@ -144,13 +152,34 @@ static bool has_good_candidate(const struct l2_verdict *v)
     return has_candidate(v) && (v->candidates[0].is_near || v->rules != L2_RULES_REACH);
 }
 
+/* A starting Pod beside a serving one costs only some new clients. That is no reason to use a node
+ * that is drained or ranks last, unless the other nodes with a healthy Pod are no better. */
+static bool is_needless_risk(const struct l2_question *q, const struct l2_verdict *v)
+{
+    struct l2_verdict healthy;
+
+    if (v->grade != PODS_CLEAN || !has_candidate(v) || !decide_serving_always_wins(q->w) ||
+        (!v->candidates[0].is_drained && !v->candidates[0].ranks_last))
+        return false;
+    healthy = *v;
+    healthy.grade = PODS_HEALTHY;
+    for (size_t i = 0; i < q->w->cfg->nodes.count; i++) {
+        const struct l2_candidate c = candidate_of(q, &healthy, i);
+
+        if (c.reason == L2_OK && !l2_equally_fit(&c, &v->candidates[0]) &&
+            ranking_cmp(&c, &v->candidates[0]) < 0)
+            return true;
+    }
+    return false;
+}
+
 /* A node whose Pods terminate or do not serve yields to those with better Pods. It does not yield
  * if none of them may announce the IP, or if the IP would leave its subnet. */
 static struct l2_verdict elect_by_endpoints(const struct l2_question *q, struct l2_verdict terms)
 {
     struct l2_verdict best = {0};
 
-    for (int grade = POD_GRADES - 1; grade >= PODS_ANY; grade--) {
+    for (int grade = POD_GRADES - 1; grade >= (int)q->lowest; grade--) {
         struct l2_verdict v;
 
         if (grade != PODS_ANY && bitset_is_empty(&q->endpoints.graded[grade]))
@@ -160,6 +189,8 @@ static struct l2_verdict elect_by_endpoints(const struct l2_question *q, struct 
             continue;
         terms.grade = (enum pod_grade)grade;
         v = run_round(q, terms);
+        if (is_needless_risk(q, &v))
+            continue;
         if (has_good_candidate(&v) ||
             (has_candidate(&v) && !decide_is_active(q->w, FEATURE_LAST_RESORT)))
             return v;
@@ -234,6 +265,35 @@ static struct l2_verdict elect_with_returning(const struct l2_question *q, struc
     return !has_candidate(&without) || has_good_candidate(&with) ? with : without;
 }
 
+/* A node in hold-down counts for no feature, but it must agree that it has won. */
+static bool all_returning_support(const struct decide_world *w, enum feature f)
+{
+    for (size_t i = 0; i < w->cfg->nodes.count; i++) {
+        if (w->nodes[i].is_returning && (w->nodes[i].capabilities & CAPABILITY(f)) == 0)
+            return false;
+    }
+    return true;
+}
+
+/* A serving Pod is worth a node in hold-down, or one without the second family. So the nodes with
+ * one first have the election above to themselves, as they would without publishNotReadyAddresses.
+ * It is not worth a node that clients cannot reach. */
+static struct l2_verdict elect_serving_first(const struct l2_question *q, struct l2_verdict terms)
+{
+    const struct l2_verdict any = elect_with_returning(q, terms);
+    struct l2_question only_serving = *q;
+    struct l2_verdict serving;
+
+    if (any.grade >= PODS_SERVE || bitset_is_empty(&q->endpoints.graded[PODS_SERVE]) ||
+        !decide_serving_always_wins(q->w) || !all_returning_support(q->w, FEATURE_SERVING_ALWAYS))
+        return any;
+    only_serving.lowest = PODS_SERVE;
+    serving = elect_with_returning(&only_serving, terms);
+    return has_good_candidate(&serving) || (has_candidate(&serving) && !has_good_candidate(&any))
+               ? serving
+               : any;
+}
+
 static bool any_is_unreachable(const struct l2_question *q, bool must_be_near)
 {
     for (size_t i = 0; i < q->w->cfg->nodes.count; i++) {
@@ -249,13 +309,13 @@ static bool any_is_unreachable(const struct l2_question *q, bool must_be_near)
 static struct l2_verdict elect_with_unreachable(const struct l2_question *q,
                                                 struct l2_verdict terms)
 {
-    const struct l2_verdict without = elect_with_returning(q, terms);
+    const struct l2_verdict without = elect_serving_first(q, terms);
 
     if (has_good_candidate(&without) || !decide_any_unreachable(q->w) ||
         !any_is_unreachable(q, has_candidate(&without)))
         return without;
     terms.has_unreachable = true;
-    return elect_with_returning(q, terms);
+    return elect_serving_first(q, terms);
 }
 
 /* A bridge has lost its uplink, but still leads to the guests of its node. */
@@ -528,6 +588,17 @@ enum l2_reason decide_l2_reason(const struct decide_world *w, const struct decid
     const enum l2_reason reason = l2_reason_of(&q, v, node);
 
     return reason == L2_OK && v->awaits_interface ? L2_NO_INTERFACE : reason;
+}
+
+bool decide_l2_serves_better(const struct decide_world *w, const struct decide_service *s,
+                             const struct l2_verdict *v, size_t node)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct l2_question q = question_of(w, s, v, a);
+
+    return v->grade < PODS_SERVE && bitset_has(&q.endpoints.graded[PODS_SERVE], node) &&
+           !w->nodes[node].network_unavailable && !decide_is_excluded(w, node) &&
+           decide_l2_selects(v, node);
 }
 
 static enum l2_fitness fitness_of(const struct l2_question *q, const struct l2_verdict *v,

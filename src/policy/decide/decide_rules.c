@@ -106,13 +106,29 @@ bool decide_yields(const struct decide_world *w, const struct decide_service *s)
                                                                            : FEATURE_YIELD);
 }
 
-bool decide_prefers_serving(const struct decide_world *w, const struct decide_service *s)
+bool decide_serving_always_wins(const struct decide_world *w)
 {
-    if (!decide_is_local(s) || s->ignores_probes || decide_has_datagrams(&s->service->service) ||
+    return w->assumes_forwarding || decide_is_active(w, FEATURE_SERVING_ALWAYS);
+}
+
+static enum pod_grade own_top_grade(const struct decide_world *w, const struct decide_service *s)
+{
+    const bool forwards = w->assumes_forwarding || (decide_is_active(w, FEATURE_SERVING_FIRST) &&
+                                                    decide_is_active(w, FEATURE_FORWARDING));
+
+    if (!decide_is_local(s) ||
         str_eq(label_find(&s->service->meta.annotations, ANNOTATION_YIELD), "late"))
-        return false;
-    /* An assumption changes MetalLB's result only for a Service that asks for unready Pods. */
-    if (w->assumes_forwarding)
-        return s->service->service.publish_not_ready_addresses;
-    return decide_is_active(w, FEATURE_SERVING_FIRST) && decide_is_active(w, FEATURE_FORWARDING);
+        return PODS_TAKE;
+    if (forwards && !decide_has_datagrams(&s->service->service))
+        return PODS_CLEAN;
+    if (!decide_serving_always_wins(w))
+        return PODS_TAKE;
+    return decide_yields(w, s) ? PODS_HEALTHY : PODS_SERVE;
+}
+
+enum pod_grade decide_top_grade(const struct decide_world *w, const struct decide_service *s)
+{
+    const enum pod_grade own = own_top_grade(w, s);
+
+    return s->shared_top_grade != PODS_ANY && s->shared_top_grade < own ? s->shared_top_grade : own;
 }

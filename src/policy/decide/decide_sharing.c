@@ -71,17 +71,23 @@ static void add_member(struct member *root, const struct decide_world *w,
     CLEANUP(arena_freep) struct arena *a = arena_new();
     const bool is_local = decide_is_local(s);
     const uint64_t weight = root->weighed < RANKED_BY_AGE ? UINT64_C(1) << (63 - root->weighed) : 1;
-    const struct bitset *takers;
+    struct sharing *group = root->group;
+    const struct bitset *takers, *serving;
     struct endpoint_sum e;
 
     decide_endpoints(&e, w, s, ENDPOINT_ANY, a);
-    /* A probe must not move the IP, because other Services on it may have UDP flows. */
     takers = decide_best_nodes(&e, PODS_TAKE);
+    /* A starting neighbor must not move the IP, because other Services may have UDP flows. */
+    serving = decide_best_nodes(&e, PODS_HEALTHY);
+    if (is_local && decide_top_grade(w, s) < PODS_SERVE)
+        group->serving_fitness = NULL;
     for (size_t i = 0; i < w->cfg->nodes.count; i++) {
         if (is_local ? bitset_has(&e.nodes, i) : e.any)
-            bitset_add(&root->group->nodes, i);
+            bitset_add(&group->nodes, i);
         if (bitset_has(takers, i))
-            root->group->fitness[i] += weight;
+            group->fitness[i] += weight;
+        if (group->serving_fitness != NULL && bitset_has(serving, i))
+            group->serving_fitness[i] += weight;
     }
     root->weighed += is_local;
 }
@@ -119,6 +125,9 @@ void decide_sharing(const struct decide_world *w, struct decide_service *service
             root->group = arena_alloc(a, sizeof(*root->group));
             root->group->nodes = bitset_new(a, w->cfg->nodes.count);
             root->group->fitness = arena_calloc(a, w->cfg->nodes.count, sizeof(uint64_t));
+            if (decide_serving_always_wins(w))
+                root->group->serving_fitness =
+                    arena_calloc(a, w->cfg->nodes.count, sizeof(uint64_t));
             root->group->steering = no_nodes(w->cfg->nodes.count, a);
         }
         add_member(root, w, m->service);

@@ -15,6 +15,9 @@
 struct sharing {
     struct bitset nodes; /* on which one of them can be served */
     uint64_t *fitness;   /* by node; the higher value wins */
+    /* The same for Layer 2, where only serving Pods count if a Service has any. NULL: `fitness`
+     * applies, because a Service yields late or a speaker is too old. */
+    uint64_t *serving_fitness;
     /* The nodes that are known to steer all that they do not serve. The caller of decide_sharing
      * adds them. A speaker knows that only of its own node. */
     struct bitset *steering;

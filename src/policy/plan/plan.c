@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "plan/plan.h"
 
+#include "base/map.h"
 #include "base/search.h"
 #include "config/config_upgrade.h"
 #include "decide/decide_balance.h"
@@ -300,47 +301,51 @@ static void take_addresses(struct plan *p)
     }
 }
 
-struct address_set {
-    struct ip *items; /* sorted */
-    size_t count;
+/* What all Local Services with one first address allow. */
+struct shared_rules {
+    struct ip_key key;
+    bool yields;
+    enum pod_grade top_grade;
 };
 
-/* The first addresses of the Local Services to which a rule of the election does not apply. */
-static struct address_set addresses_without(const struct plan *p,
-                                            bool (*rule)(const struct decide_world *,
-                                                         const struct decide_service *))
+static struct shared_rules *shared_rules_of(struct map *all, struct ip first, struct arena *a)
 {
-    struct address_set set = {arena_calloc(p->arena, p->count, sizeof(*set.items)), 0};
+    const struct shared_rules fresh = {ip_key(first), true, PODS_CLEAN};
+    struct shared_rules *r = map_find(all, &fresh.key, sizeof(fresh.key));
 
-    for (const struct decide_service *s = p->services; s < p->services + p->count; s++) {
-        if (s->addr_count > 0 && decide_is_local(s) && !rule(&p->world, s))
-            set.items[set.count++] = s->addrs[0];
+    if (r == NULL) {
+        r = arena_memdup(a, &fresh, sizeof(fresh));
+        (void)map_put(all, &r->key, sizeof(r->key), r); /* it is new */
     }
-    if (set.count > 1)
-        qsort(set.items, set.count, sizeof(*set.items), ip_cmp_ptr);
-    return set;
+    return r;
 }
 
-static bool has_address(struct address_set set, struct ip ip)
-{
-    return bsearch(&ip, set.items, set.count, sizeof(ip), ip_cmp_ptr) != NULL;
-}
-
-/* The Services on a shared address follow one that does not yield, or that does not prefer serving
- * Pods. Speakers get that result in announce/handover.c. */
+/* The Services on a shared address follow the one that asks the least of its Pods. Speakers get
+ * that result in announce/handover.c. */
 static void hold_back_sharers(struct plan *p)
 {
-    const struct address_set late = addresses_without(p, decide_yields);
-    const struct address_set unprobed = addresses_without(p, decide_prefers_serving);
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    CLEANUP(map_done) struct map all = {0};
 
+    for (const struct decide_service *s = p->services; s < p->services + p->count; s++) {
+        if (s->addr_count > 0 && decide_is_local(s)) {
+            struct shared_rules *r = shared_rules_of(&all, s->addrs[0], a);
+            const enum pod_grade top = decide_top_grade(&p->world, s);
+
+            r->yields = r->yields && decide_yields(&p->world, s);
+            r->top_grade = top < r->top_grade ? top : r->top_grade;
+        }
+    }
     for (size_t i = 0; i < p->count; i++) {
         struct decide_service s = p->services[i];
+        const struct shared_rules *r;
 
         if (p->l2[i].grade == PODS_ANY)
             continue;
-        s.is_held_back = has_address(late, s.addrs[0]);
-        s.ignores_probes = p->l2[i].grade >= PODS_SERVE && has_address(unprobed, s.addrs[0]);
-        if (s.is_held_back || s.ignores_probes)
+        r = shared_rules_of(&all, s.addrs[0], a);
+        s.is_held_back = !r->yields;
+        s.shared_top_grade = r->top_grade;
+        if (s.is_held_back || r->top_grade < p->l2[i].grade)
             decide_l2(&p->world, &s, p->arena, &p->l2[i]);
     }
 }

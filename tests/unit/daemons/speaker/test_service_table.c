@@ -29,6 +29,7 @@ static void keeps_what_decides_on_a_service(void **state)
         .service = {.type = "LoadBalancer",
                     .external_traffic_policy = "Local",
                     .load_balancer_class = "",
+                    .publish_not_ready_addresses = true,
                     .ingress = ingress,
                     .ingress_count = 2},
     };
@@ -45,6 +46,7 @@ static void keeps_what_decides_on_a_service(void **state)
     assert_string_equal(o->service.type, "LoadBalancer");
     assert_string_equal(o->service.external_traffic_policy, "Local");
     assert_string_equal(o->service.load_balancer_class, ""); /* empty, not absent */
+    assert_true(o->service.publish_not_ready_addresses);
     assert_int_equal(o->service.ingress_count, 2);
     assert_string_equal(o->service.ingress[1].ip, "2001:db8::1");
 }
@@ -59,6 +61,7 @@ static void keeps_absence(void **state)
 
     (void)state;
     assert_null(o->service.load_balancer_class);
+    assert_false(o->service.publish_not_ready_addresses);
     assert_null(annotation_find(&o->meta, "allow-shared-ip"));
     assert_int_equal(o->meta.labels.count, 0);
     assert_int_equal(o->service.ingress_count, 0);

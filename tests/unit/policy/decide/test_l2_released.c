@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * During an upgrade, speakers of two releases must elect the same nodes. This test runs the
- * election on seeded random clusters, and compares a digest of all results with that of commit
- * 6248495e. To change a rule, make it depend on a new feature (model/feature.h), which these
- * clusters lack.
+ * election on seeded random clusters, and compares a digest of all results with those of the
+ * commits 6248495e and 470165aa. To change a rule, make it depend on a new feature
+ * (model/feature.h), which these clusters lack.
  *
- * With a number as its argument, the program prints the results of that many clusters instead. To
- * find a difference, compare the output of two builds.
+ * With a number as its argument, the program prints the results of that many clusters for each
+ * commit instead. To find a difference, compare the output of two builds.
  */
 #include "base/hash.h"
 #include "decide/decide_sharing.h"
@@ -23,11 +23,19 @@
 
 #include <cmocka.h>
 
-enum { CLUSTERS = 30000, RELEASED_CAPABILITIES = 0x7fff };
-#define RELEASED_DIGEST UINT64_C(0x2d6c20cd76ce3c9)
+enum { CLUSTERS = 30000 };
+
+static const struct release {
+    uint32_t capabilities;
+    bool has_grades; /* its clusters also have UDP ports, several Pods on a node, and nodes that do
+                        not forward */
+    uint64_t digest;
+} releases[] = {{0x7fff, false, UINT64_C(0x2d6c20cd76ce3c9)},
+                {0x1ffff, true, UINT64_C(0xa6a7edc529038de9)}};
 
 struct draw {
     struct fixture f;
+    const struct release *release;
     uint64_t state;
     unsigned trouble; /* the percentage of nodes that have each kind of fault */
 };
@@ -89,7 +97,9 @@ static void draw_nodes(struct draw *d)
         n->report = has_reports ? REPORT_RECEIVED : REPORT_UNKNOWN;
         if (is_mixed && chance(d, 10))
             n->report = REPORT_MISSING;
-        n->capabilities = RELEASED_CAPABILITIES >> (is_mixed ? roll(d, 16) : 0);
+        n->capabilities = d->release->capabilities >> (is_mixed ? roll(d, 16) : 0);
+        if (d->release->has_grades && chance(d, 10))
+            n->capabilities &= ~CAPABILITY(FEATURE_FORWARDING);
         draw_links(d, n, i);
     }
 }
@@ -122,6 +132,8 @@ static struct decide_service draw_service(struct draw *d, const char *addrs, boo
     for (unsigned i = 0; i < nodes; i++) {
         if (chance(d, 75))
             text_printf(&endpoints, "n%03u/%s ", i, conditions[roll(d, ARRAY_SIZE(conditions))]);
+        if (d->release->has_grades && chance(d, 30))
+            text_printf(&endpoints, "n%03u/x ", i);
     }
     text_add(&annotations, yields[roll(d, ARRAY_SIZE(yields))]);
     text_printf(&annotations, " steellb.io/home=n%03u", roll(d, nodes + 1));
@@ -161,11 +173,13 @@ static void describe(struct text *t, unsigned uses[FALLBACKS], struct fixture *f
 }
 
 /* The results of `plan`, and those of a speaker, which uses caches and evaluates fewer nodes. */
-static void run_cluster(struct text *t, unsigned uses[FALLBACKS], uint64_t seed)
+static void run_cluster(struct text *t, unsigned uses[FALLBACKS], const struct release *release,
+                        uint64_t seed)
 {
+    struct service_port udp = {.protocol = "UDP"};
     struct ranking *ranking = ranking_new();
     CLEANUP(text_done) struct text names = {0}, addrs = {0};
-    struct draw d = {.state = seed};
+    struct draw d = {.release = release, .state = seed};
     const unsigned nodes = chance(&d, 1) ? L2_NODES_LISTED + 5 : 1 + roll(&d, 6);
     const bool shares = chance(&d, 15);
     struct decide_service s[2];
@@ -184,6 +198,9 @@ static void run_cluster(struct text *t, unsigned uses[FALLBACKS], uint64_t seed)
         s[i] = draw_service(&d, text_str(&addrs), shares);
     /* The fixture owns the objects, so const may be cast away. */
     ((struct object *)(uintptr_t)s[1].service)->meta.created_ns = 1;
+    ((struct object *)(uintptr_t)s[0].service)->service.ports = &udp;
+    ((struct object *)(uintptr_t)s[0].service)->service.port_count =
+        release->has_grades && chance(&d, 30);
     decide_sharing(&d.f.world, s, ARRAY_SIZE(s), d.f.arena);
     describe(t, uses, &d.f, &s[0]);
     decide_remember(&d.f.world, d.f.arena);
@@ -194,21 +211,27 @@ static void run_cluster(struct text *t, unsigned uses[FALLBACKS], uint64_t seed)
     fixture_done(&d.f);
 }
 
-static void test_elects_as_the_last_release(void **state)
+static void check_release(const struct release *release)
 {
     unsigned uses[FALLBACKS] = {0};
     uint64_t digest = HASH_START;
 
-    (void)state;
     for (uint64_t seed = 0; seed < CLUSTERS; seed++) {
         CLEANUP(text_done) struct text t = {0};
 
-        run_cluster(&t, uses, seed);
+        run_cluster(&t, uses, release, seed);
         digest = hash_text(digest, text_str(&t));
     }
     for (size_t i = 0; i < FALLBACKS; i++)
         assert_in_range(uses[i], 200, 2 * CLUSTERS);
-    assert_int_equal(digest, RELEASED_DIGEST);
+    assert_int_equal(digest, release->digest);
+}
+
+static void test_elects_as_the_last_release(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(releases); i++)
+        check_release(&releases[i]);
 }
 
 int main(int argc, char **argv)
@@ -221,7 +244,8 @@ int main(int argc, char **argv)
     for (uint64_t seed = 0, count = strtoull(argv[1], NULL, 10); seed < count; seed++) {
         CLEANUP(text_done) struct text t = {0};
 
-        run_cluster(&t, uses, seed);
+        for (size_t i = 0; i < ARRAY_SIZE(releases); i++)
+            run_cluster(&t, uses, &releases[i], seed);
         printf("%llu%s\n", (unsigned long long)seed, text_str(&t));
     }
     return 0;

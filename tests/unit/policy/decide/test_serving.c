@@ -8,19 +8,32 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
+
+#define EARLY "steellb.io/yield=early"
+#define NO_FORWARDING CAPABILITY(FEATURE_FORWARDING)
+#define RELEASED CAPABILITY(FEATURE_SERVING_ALWAYS) /* what commit 470165aa lacks */
+#define OLDER (RELEASED | CAPABILITY(FEATURE_SERVING_FIRST))
 
 /* An endpoint is r if it serves and x if it is only published. With t, it terminates. */
 struct row {
     const char *endpoints, *want;
     const char *annotation, *down, *drained, *protocol;
-    uint32_t lacks; /* the capabilities that node c lacks */
+    const char *returning, *ranks_last, *no_ipv6; /* names of nodes; the last makes it dual-stack */
+    uint32_t lacks;                               /* the capabilities that node c lacks */
 };
 
 struct result {
     char l2[4], bgp[4]; /* the names of the nodes that may announce */
+    char winner;
 };
+
+static bool names(const char *nodes, size_t node)
+{
+    return nodes != NULL && strchr(nodes, "abc"[node]) != NULL;
+}
 
 static struct result elect(const struct row *row)
 {
@@ -37,15 +50,20 @@ static struct result elect(const struct row *row)
     fixture_bgp(&f, "routes", NULL);
     for (size_t i = 0; i < 3; i++) {
         f.nodes[i].capabilities = CAPABILITIES_ALL & ~(i == 2 ? row->lacks : 0);
+        f.nodes[i].is_returning = names(row->returning, i);
         f.nodes[i].liveness =
-            str_eq(row->down, f.cfg.nodes.items[i]) ? NODE_NO_SPEAKER : NODE_ALIVE;
-        f.nodes[i].drain = str_eq(row->drained, f.cfg.nodes.items[i]) ? NODE_DRAIN : NODE_DRAIN_NO;
+            names(row->down, i) || names(row->returning, i) ? NODE_NO_SPEAKER : NODE_ALIVE;
+        f.nodes[i].drain = names(row->drained, i) ? NODE_DRAIN : NODE_DRAIN_NO;
+        f.nodes[i].ranks_last = names(row->ranks_last, i);
         f.nodes[i].report = REPORT_RECEIVED;
         f.nodes[i].answers_v4 = true;
+        f.nodes[i].answers_v6 = !names(row->no_ipv6, i);
     }
-    s = fixture_service(&f, &(struct service_spec){.annotations = row->annotation,
-                                                   .policy = "Local",
-                                                   .endpoints = row->endpoints});
+    s = fixture_service(
+        &f, &(struct service_spec){.annotations = row->annotation,
+                                   .policy = "Local",
+                                   .addrs = row->no_ipv6 != NULL ? "198.18.0.1 2001:db8::1" : NULL,
+                                   .endpoints = row->endpoints});
     with_port = *s.service;
     with_port.service.ports = &port;
     with_port.service.port_count = 1;
@@ -58,7 +76,19 @@ static struct result elect(const struct row *row)
         if (bgp.nodes[i].reason == BGP_OK)
             r.bgp[by_bgp++] = "abc"[i];
     }
+    if (l2.eligible_count > 0)
+        r.winner = "abc"[l2.candidates[0].node];
     return r;
+}
+
+static void check_rows(const struct row *rows, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const struct result r = elect(&rows[i]);
+
+        if (!str_eq(r.l2, rows[i].want))
+            fail_msg("row %zu: %s instead of %s", i, r.l2, rows[i].want);
+    }
 }
 
 static void test_the_best_pods_win_if_a_move_is_harmless(void **state)
@@ -74,16 +104,94 @@ static void test_the_best_pods_win_if_a_move_is_harmless(void **state)
         {"a/x b/r", "a", .down = "b"},
         {"a/x b/r", "b", .drained = "b"},
         {"a/x b/r", "ab", .annotation = "steellb.io/yield=late"},
-        {"a/x b/r", "ab", .lacks = CAPABILITY(FEATURE_SERVING_FIRST)},
+        {"a/x|a/r b/r", "ab", .drained = "b"},
+        {"a/x|a/r b/r", "ab", .ranks_last = "b"},
+        {"a/x|a/r b/r", "b", .drained = "ab"},
+        {"a/x|a/r b/r", "b", .drained = "b", .ranks_last = "a"},
+        {"a/x|a/r b/r c/r", "bc", .drained = "b"},
     };
 
     (void)state;
-    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
-        const struct result r = elect(&rows[i]);
+    check_rows(rows, ARRAY_SIZE(rows));
+}
 
-        if (!str_eq(r.l2, rows[i].want))
-            fail_msg("row %zu: %s instead of %s", i, r.l2, rows[i].want);
+static void test_any_serving_pod_wins_otherwise(void **state)
+{
+    static const struct row rows[] = {
+        {"a/x b/r", "b", .protocol = "UDP"},
+        {"a/x b/r", "b", .lacks = NO_FORWARDING},
+        {"a/x b/rt c/r", "bc", .protocol = "SCTP"},
+        {"a/x b/rt c/r", "bc", .lacks = NO_FORWARDING},
+        {"a/x b/rt c/r", "c", EARLY, .lacks = NO_FORWARDING},
+        {"a/x|a/r b/r", "ab", .protocol = "UDP"},
+        {"a/x|a/r b/r", "ab", EARLY, .lacks = NO_FORWARDING},
+        {"a/x b/r", "b", .returning = "b"},
+        {"a/x b/r", "b", .no_ipv6 = "b"},
+    };
+
+    (void)state;
+    check_rows(rows, ARRAY_SIZE(rows));
+}
+
+static void test_released_speakers_elect_the_same(void **state)
+{
+    static const struct row rows[] = {
+        {"a/x b/r", "b", .lacks = RELEASED},
+        {"a/x b/r", "ab", .protocol = "UDP", .lacks = RELEASED},
+        {"a/x b/r", "ab", EARLY, .protocol = "SCTP", .lacks = RELEASED},
+        {"a/x b/r", "ab", .lacks = RELEASED | NO_FORWARDING},
+        {"a/x b/r", "ab", EARLY, .lacks = RELEASED | NO_FORWARDING},
+        {"a/x|a/r b/r", "b", .drained = "b", .lacks = RELEASED},
+        {"a/x b/r", "a", .returning = "b", .lacks = RELEASED},
+        {"a/x c/r", "a", .returning = "c", .lacks = RELEASED},
+        {"a/x b/r", "ab", .lacks = OLDER},
+        /* No node yields once a family has been dropped. */
+        {"a/st b/r", "b", .no_ipv6 = "c", .lacks = OLDER},
+        {"a/st b/r", "ab", .no_ipv6 = "abc", .lacks = OLDER},
+    };
+
+    (void)state;
+    check_rows(rows, ARRAY_SIZE(rows));
+}
+
+/* If a move breaks connections, the field must not change the winner while a usable Pod serves. */
+static void test_the_field_moves_no_ip_from_a_serving_pod(void **state)
+{
+    static const struct {
+        const char *published, *plain;
+    } pods[] = {{"N/x", "N/n"},   {"N/xt", "N/nt"},       {"N/r", "N/r"},
+                {"N/rt", "N/st"}, {"N/r|N/x", "N/r|N/n"}, {"N/rt|N/x", "N/st|N/n"}};
+    static const struct row setups[] = {
+        {.protocol = "UDP"},
+        {.lacks = NO_FORWARDING, .drained = "a"},
+        {.lacks = NO_FORWARDING, .returning = "a", .ranks_last = "b"},
+        {.protocol = "UDP", .down = "b", .no_ipv6 = "a"},
+    };
+    enum { KINDS = ARRAY_SIZE(pods), CLUSTERS = KINDS * KINDS * KINDS };
+    size_t compared = 0;
+
+    (void)state;
+    for (size_t i = 0; i < CLUSTERS * ARRAY_SIZE(setups); i++) {
+        CLEANUP(text_done) struct text published = {0}, plain = {0};
+        struct row row = setups[i / CLUSTERS];
+        char want;
+
+        for (size_t node = 0, rest = i; node < 3; node++, rest /= KINDS) {
+            for (const char *c = pods[rest % KINDS].published; *c != '\0'; c++)
+                text_printf(&published, "%c", *c == 'N' ? "abc"[node] : *c);
+            for (const char *c = pods[rest % KINDS].plain; *c != '\0'; c++)
+                text_printf(&plain, "%c", *c == 'N' ? "abc"[node] : *c);
+            text_add(&published, "|");
+            text_add(&plain, "|");
+        }
+        row.endpoints = text_str(&plain);
+        want = elect(&row).winner;
+        row.endpoints = text_str(&published);
+        if (want != '\0' && elect(&row).winner != want)
+            fail_msg("setup %zu, %s: %c does not win", i / CLUSTERS, row.endpoints, want);
+        compared += want != '\0';
     }
+    assert_true(compared > 3 * (size_t)CLUSTERS);
 }
 
 static void test_nothing_else_changes(void **state)
@@ -96,8 +204,7 @@ static void test_nothing_else_changes(void **state)
         const size_t a = i % KINDS, b = i / KINDS % KINDS, c = i / KINDS / KINDS;
         CLEANUP(xfreep) char *endpoints = xasprintf("a/%s b/%s c/%s", pods[a], pods[b], pods[c]);
         const struct result with = elect(&(struct row){.endpoints = endpoints});
-        const struct result without =
-            elect(&(struct row){endpoints, .lacks = CAPABILITY(FEATURE_SERVING_FIRST)});
+        const struct result without = elect(&(struct row){endpoints, .lacks = OLDER});
 
         assert_string_equal(with.bgp, without.bgp);
         assert_int_equal(str_empty(with.l2), str_empty(without.l2));
@@ -110,6 +217,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_best_pods_win_if_a_move_is_harmless),
+        cmocka_unit_test(test_any_serving_pod_wins_otherwise),
+        cmocka_unit_test(test_released_speakers_elect_the_same),
+        cmocka_unit_test(test_the_field_moves_no_ip_from_a_serving_pod),
         cmocka_unit_test(test_nothing_else_changes),
     };
 
