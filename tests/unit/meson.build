@@ -179,7 +179,7 @@ foreach name, entry : {
   'config/usable': [config_world],
   'config/warnings': [config_world],
   'controller/controller_options': [controller],
-  'controller/guarantees': [controller_world, 'ci'],
+  'controller/guarantees': [controller_world],
   'controller/invariants': [controller_world, plan, 'ci'],
   'controller/cached_json': [controller],
   'controller/l2_reports': [controller_world],
