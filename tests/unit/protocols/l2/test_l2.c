@@ -896,6 +896,30 @@ static void merges_rules(void **state)
     assert_int_equal(s.interfaces.count, 1); /* both say eth1, which is one name */
 }
 
+/* The frames could arrive after those of the next owner. */
+static void a_quiet_node_answers_but_announces_nothing(void **state)
+{
+    struct fixture *f = *state;
+    unsigned attempts;
+
+    world.send_error = -ENOBUFS;
+    declare(f, 2, "198.18.0.1", "2001:db8::1"); /* both wait in the outbox */
+    attempts = world.attempts;
+    world.send_error = 0;
+    l2_quiet(f->a);
+    event_base_loop(f->base, EVLOOP_ONCE);
+    assert_int_equal(world.attempts, attempts);
+
+    l2_again(f->a);
+    l2_repeat(f->a, ip("2001:db8::1"));
+    declare(f, 3, "198.18.0.1", "2001:db8::1", "198.18.0.2");
+    world.interfaces[world.count++] = ethernet(2);
+    events(f);
+    turn(f);
+    assert_int_equal(world.attempts, attempts);
+    assert_true(answers(1, "198.18.0.1"));
+}
+
 int main(void)
 {
 #define L2_TEST(fn) cmocka_unit_test_setup_teardown(fn, set_up, tear_down)
@@ -915,6 +939,7 @@ int main(void)
         L2_TEST(sends_in_bounded_turns),
         L2_TEST(waits_when_the_socket_is_full),
         L2_TEST(keeps_to_a_rule_that_changed),
+        L2_TEST(a_quiet_node_answers_but_announces_nothing),
         L2_TEST(gives_up_on_other_errors),
         L2_TEST(counts_holders),
         L2_TEST(merges_rules),
