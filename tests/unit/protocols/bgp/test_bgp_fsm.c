@@ -583,6 +583,34 @@ static void test_send_hold(void **state)
     script_end(&s);
 }
 
+/* RFC 9687: the timer runs for at least twice the hold time, and not at all without one. */
+static void test_send_hold_follows_the_hold_time(void **state)
+{
+    enum { NEVER = 3000 };
+    static const struct {
+        uint16_t hold_s;
+        int seconds;
+    } rows[] = {{0, NEVER}, {30, 480}, {240, 480}, {250, 500}, {600, 1200}};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        struct bgp_fsm_options o = script_options();
+        struct script s;
+        int seconds = 0;
+
+        o.hold_s = rows[i].hold_s;
+        o.keepalive_s = rows[i].hold_s / 3;
+        script_begin(&s, &o, false);
+        s.peer.hold_s = rows[i].hold_s;
+        script_run(&s, UP "out:took-some");
+        for (; seconds < NEVER && bgp_fsm_state(s.fsm) == BGP_STATE_ESTABLISHED; seconds += 10)
+            script_run(&s, "out:keepalive wait=10");
+        assert_int_equal(seconds, rows[i].seconds);
+        assert_int_equal(bgp_fsm_counts(s.fsm)->send_hold_expirations, seconds < NEVER);
+        script_end(&s);
+    }
+}
+
 static void test_send_hold_ends(void **state)
 {
     struct bgp_fsm_options o = script_options();
@@ -762,6 +790,7 @@ int main(void)
         cmocka_unit_test(test_reason),
         cmocka_unit_test(test_keeps_routes),
         cmocka_unit_test(test_send_hold),
+        cmocka_unit_test(test_send_hold_follows_the_hold_time),
         cmocka_unit_test(test_send_hold_ends),
         cmocka_unit_test(test_restart_bits),
         cmocka_unit_test(test_counts),

@@ -335,6 +335,39 @@ static void test_unnumbered(void **state)
     router_free(&r);
 }
 
+/* A recreated interface has a new index, while its router usually keeps the link-local address. */
+static void test_unnumbered_peer_moves(void **state)
+{
+    static const struct {
+        uint32_t address, ifindex;
+        bool has_moved;
+    } rows[] = {{0x7f000001, 1, false}, {0x7f000001, 2, true}, {0x7f000002, 1, true}};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        uint16_t port;
+        struct router r = router_new(&port);
+        struct fixture *f = engine_new(0);
+        struct bgp_peer_options p = peer_of("r", port);
+
+        p.key.address = (struct ip){0};
+        p.key.interface = "lo";
+        bgp_set_peers(f->bgp, &p, 1);
+        bgp_peer_found(f->bgp, "r", ip_v4(0x7f000001), 1);
+        router_establish(f, &r, "r", v4_caps);
+        bgp_peer_found(f->bgp, "other", ip_v4(0x7f000003), 3);
+        bgp_peer_found(f->bgp, "r", ip_v4(rows[i].address), rows[i].ifindex);
+        assert_int_equal(engine_view(f, "r").state != BGP_STATE_ESTABLISHED, rows[i].has_moved);
+        if (rows[i].ifindex != 1) {
+            router_establish(f, &r, "r", v4_caps);
+            bgp_peer_found(f->bgp, "r", ip_v4(rows[i].address), rows[i].ifindex);
+            assert_int_equal(engine_view(f, "r").state, BGP_STATE_ESTABLISHED);
+        }
+        engine_free(f);
+        router_free(&r);
+    }
+}
+
 /* IPv6 routes of an IPv4 session are sent once an interface has an address for the next hop. */
 static void test_next_hops(void **state)
 {
@@ -465,6 +498,7 @@ int main(void)
         cmocka_unit_test(test_bfd_down_is_told),
         cmocka_unit_test(test_refused),
         cmocka_unit_test(test_unnumbered),
+        cmocka_unit_test(test_unnumbered_peer_moves),
         cmocka_unit_test(test_next_hops),
         cmocka_unit_test(test_listener),
         cmocka_unit_test(test_listener_selects_by_source_address),
