@@ -611,6 +611,95 @@ static void each_new_gateway_has_time_to_answer(void **state)
     assert_false(state_after(60, 0).is_silent);
 }
 
+static void change_route(const char *verb, enum host to, enum host router, const char *how)
+{
+    assert_true(
+        run_ip(lab.family, arena_printf(lab.arena, "route %s %s via %s %s", verb,
+                                        ip_format(ip_of(to)).s, ip_format(ip_of(router)).s, how)));
+    apply();
+}
+
+static void the_routes_of_a_gateways_link_are_followed(void **state)
+{
+    begin(state);
+    use_gateway(0, ROUTER);
+    for (enum host client = FAR; client < FAR + 3; client++)
+        change_route("add", client, SPARE, "");
+    assert_int_equal(ask(FAR, ROUTER, SERVICE), SPARE);
+    change_route("replace", FAR, OTHER_NODE, "");
+    assert_int_equal(reply(FAR, SERVICE), OTHER_NODE);
+    change_route("delete", FAR, OTHER_NODE, "");
+    assert_int_equal(reply(FAR, SERVICE), ROUTER);
+    change_route("replace", FAR + 1, SECOND_ROUTER, ""); /* on another link */
+    assert_int_equal(ask(FAR + 1, ROUTER, SERVICE), ROUTER);
+    assert_int_equal(ask(FAR + 2, ROUTER, SERVICE), SPARE);
+    lab.ways[0] = (struct return_way){0};
+    apply();
+    assert_false(has_leftovers());
+}
+
+static void the_main_table_and_the_lowest_metric_win(void **state)
+{
+    begin(state);
+    use_gateway(0, ROUTER);
+    change_route("add", FAR, NEAR, "table 7");
+    assert_int_equal(ask(FAR, ROUTER, SERVICE), NEAR);
+    change_route("add", FAR, SPARE, "metric 20");
+    assert_int_equal(reply(FAR, SERVICE), SPARE);
+    change_route("add", FAR, OTHER_NODE, "metric 10");
+    change_route("add", FAR, NEAR, "metric 30");
+    assert_int_equal(reply(FAR, SERVICE), OTHER_NODE);
+}
+
+static bool has_route(const char *pattern)
+{
+    return system(arena_printf(lab.arena,
+                               "PATH=$PATH:/usr/sbin:/sbin ip -%d route show table 17900 |"
+                               "grep -q '%s'",
+                               lab.family == IP_V4 ? 4 : 6, pattern)) == 0;
+}
+
+static void a_copy_has_the_mtu_of_its_route(void **state)
+{
+    begin(state);
+    use_gateway(0, ROUTER);
+    change_route("add", FAR, SPARE, "mtu 1400");
+    assert_true(has_route("mtu 1400"));
+    change_route("replace", FAR, SPARE, "mtu 1300");
+    assert_true(has_route("mtu 1300"));
+}
+
+static void a_gateway_outside_the_subnets_is_used_once_it_answers(void **state)
+{
+    const enum host outside = FAR + 1;
+
+    begin(state);
+    use_gateway(0, ROUTER);
+    lab.ways[0] = way_of(outside, true, SERVICE);
+    lab.ways[0].ifindex = NODE_INDEX + ROUTER / 100;
+    assert_int_equal(state_after(0, 0).needs_probe, lab.family == IP_V4);
+    assert_false(state_after(0, 0).needs_probe);
+    assert_int_equal(state_after(1, 0).needs_probe, lab.family == IP_V4);
+    assert_true(state_after(10, 0).is_silent);
+    assert_false(has_route("default"));
+    assert_int_equal(ask(FAR, ROUTER, SERVICE), DEFAULT);
+
+    assert_true(run_ip(lab.family,
+                       arena_printf(lab.arena, "neighbor replace %s lladdr 2:0:0:0:4:a dev eth2",
+                                    ip_format(ip_of(outside)).s)));
+    assert_false(state_after(1, 0).is_silent);
+    assert_false(state_after(1, 0).needs_probe);
+    assert_int_equal(reply(FAR, SERVICE), outside);
+}
+
+static void a_gateway_in_a_subnet_is_used_before_it_answers(void **state)
+{
+    begin(state);
+    use_gateway(0, NEAR + 1);
+    assert_true(has_route("default"));
+    assert_false(state_after(1, 0).needs_probe);
+}
+
 #define CASE(title, name, state) ((struct CMUnitTest){title, name, NULL, end, state})
 #define TEST(name) CASE(#name "_v4", name, NULL), CASE(#name "_v6", name, &lab)
 
@@ -633,6 +722,11 @@ int main(void)
         TEST(a_link_that_is_down_does_not_disturb_the_others),
         TEST(an_error_is_reported_for_its_way_while_it_lasts),
         TEST(each_new_gateway_has_time_to_answer),
+        TEST(the_routes_of_a_gateways_link_are_followed),
+        TEST(the_main_table_and_the_lowest_metric_win),
+        TEST(a_copy_has_the_mtu_of_its_route),
+        TEST(a_gateway_outside_the_subnets_is_used_once_it_answers),
+        TEST(a_gateway_in_a_subnet_is_used_before_it_answers),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
