@@ -139,6 +139,35 @@ static int on_verify(int ok, X509_STORE_CTX *store)
     return ok;
 }
 
+static bool has_same_bytes(const X509_NAME *a, const X509_NAME *b)
+{
+    const unsigned char *a_der, *b_der;
+    size_t a_len, b_len;
+
+    return X509_NAME_get0_der(a, &a_der, &a_len) == 1 &&
+           X509_NAME_get0_der(b, &b_der, &b_len) == 1 && a_len == b_len &&
+           memcmp(a_der, b_der, a_len) == 0;
+}
+
+/* OpenSSL tries only one issuer, and selects it by key identifiers, which old CAs lack. Go tries
+ * each CA of that name whose signature fits. OpenSSL still checks the chain afterwards. */
+static int is_issuer(X509_STORE_CTX *store, X509 *cert, X509 *issuer)
+{
+    enum { HAS_CA_FLAG = 1, IS_VERSION_1_ROOT = 3 }; /* X509_check_ca(3) */
+    int kind;
+    bool ok;
+
+    (void)store;
+    if (!has_same_bytes(X509_get_issuer_name(cert), X509_get_subject_name(issuer)))
+        return 0;
+    ERR_set_mark();
+    kind = X509_check_ca(issuer);
+    ok = (kind == HAS_CA_FLAG || kind == IS_VERSION_1_ROOT) &&
+         X509_verify(cert, X509_get0_pubkey(issuer)) == 1;
+    ERR_pop_to_mark();
+    return ok;
+}
+
 static void set_options(SSL_CTX *ctx, bool verify)
 {
     X509_VERIFY_PARAM *param = SSL_CTX_get0_param(ctx);
@@ -149,6 +178,7 @@ static void set_options(SSL_CTX *ctx, bool verify)
     SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_options(ctx, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
     SSL_CTX_set_verify(ctx, verify ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, verify ? on_verify : NULL);
+    X509_STORE_set_check_issued(SSL_CTX_get_cert_store(ctx), is_issuer);
     X509_VERIFY_PARAM_set_flags(param, X509_V_FLAG_PARTIAL_CHAIN);
     X509_VERIFY_PARAM_set_hostflags(param, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT |
                                                X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);

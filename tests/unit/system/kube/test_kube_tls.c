@@ -18,13 +18,15 @@
 
 enum { ONE_HOUR_S = 3600, ROUNDS_MAX = 20 };
 
-static void add_names(X509 *cert, const char *names)
+static void add_extension(X509 *cert, int nid, const char *value)
 {
     X509V3_CTX ctx = {0};
     X509_EXTENSION *e;
 
+    if (value == NULL)
+        return;
     X509V3_set_ctx(&ctx, cert, cert, NULL, NULL, 0);
-    e = X509V3_EXT_conf_nid(NULL, &ctx, NID_subject_alt_name, names);
+    e = X509V3_EXT_conf_nid(NULL, &ctx, nid, value);
     assert_non_null(e);
     X509_add_ext(cert, e, -1);
     X509_EXTENSION_free(e);
@@ -44,8 +46,7 @@ static X509 *make_cert(EVP_PKEY *key, const char *names)
                                -1, 0);
     X509_set_issuer_name(cert, subject);
     X509_set_pubkey(cert, key);
-    if (names != NULL)
-        add_names(cert, names);
+    add_extension(cert, NID_subject_alt_name, names);
     assert_true(X509_sign(cert, key, EVP_sha256()) > 0);
     return cert;
 }
@@ -154,10 +155,157 @@ static void test_servers(void **state)
     EVP_PKEY_free(other_key);
 }
 
+/* --- several CAs with one name --- */
+
+#define IS_CA "critical,CA:TRUE"
+
+/* A letter stands for a certificate. Those with the same `key` have the same public key. */
+static const struct form {
+    char letter, key, signer; /* the signer comes earlier, or is the certificate itself */
+    const char *name, *constraints, *usage;
+    const char
+        *id; /* one byte as its key identifier, which the certificates that it signs repeat */
+    bool has_expired, is_version_1;
+} forms[] = {
+    {'O', 0, 'O', "kubernetes", IS_CA},                      /* old */
+    {'N', 1, 'N', "kubernetes", IS_CA, .id = "01"},          /* new */
+    {'S', 2, 'S', "kubernetes", IS_CA},                      /* a stranger */
+    {'F', 2, 'F', "kubernetes", IS_CA, .id = "01"},          /* with the identifier of N */
+    {'R', 1, 'R', "kubernetes", IS_CA, .id = "02"},          /* N, issued again */
+    {'E', 0, 'E', "kubernetes", IS_CA, .has_expired = true}, /* these are forms of O */
+    {'L', 0, 'L', "kubernetes", "critical,CA:FALSE"},
+    {'U', 0, 'U', "kubernetes", IS_CA, "digitalSignature"},
+    {'K', 0, 'K', "kubernetes", NULL, "keyCertSign"},
+    {'V', 0, 'V', "kubernetes", .is_version_1 = true},
+    {'C', 0, 'C', "Kubernetes", IS_CA},
+    {'P', 0, 'P', "kubernetes", IS_CA ",pathlen:0"},
+    {'I', 3, 'O', "intermediate", IS_CA},
+    {'J', 2, 'N', "intermediate", IS_CA},
+    {'M', 3, 'O', "intermediate", "critical,CA:FALSE"},
+    {'o', 4, 'O', "server"},
+    {'n', 4, 'N', "server"},
+    {'s', 4, 'S', "server"},
+    {'i', 4, 'I', "server"},
+    {'e', 4, 'O', "server", .has_expired = true},
+};
+
+static const struct {
+    const char *bundle, *chain;
+    bool is_accepted; /* by Go's crypto/x509 */
+} bundles[] = {
+    {"ON", "o", true},   {"ON", "n", true},   {"NO", "o", true},   {"NO", "n", true},
+    {"SFON", "o", true}, {"SFON", "n", true}, {"R", "n", true},    {"EO", "o", true},
+    {"OE", "o", true},   {"LUKO", "o", true}, {"V", "o", true},    {"JI", "i", true},
+    {"NSO", "iI", true}, {"NO", "iJI", true}, {"O", "iMI", true},  {"No", "o", true},
+    {"ON", "s", false},  {"ON", "sS", false}, {"F", "n", false},   {"NE", "o", false},
+    {"EN", "oO", false}, {"NL", "o", false},  {"NU", "o", false},  {"NK", "o", false},
+    {"NC", "o", false},  {"ON", "e", false},  {"ON", "iM", false}, {"ON", "iJ", false},
+    {"NP", "iI", false}, {"M", "i", false},   {"ON", "i", false},
+};
+
+enum { KEYS = 5 };
+
+struct family {
+    EVP_PKEY *keys[KEYS];
+    X509 *certs[ARRAY_SIZE(forms)];
+};
+
+static size_t place_of(char letter)
+{
+    size_t i = 0;
+
+    while (forms[i].letter != letter)
+        i++;
+    return i;
+}
+
+static void make_member(struct family *all, size_t i)
+{
+    const struct form *f = &forms[i], *signer = &forms[place_of(f->signer)];
+    X509 *cert = all->certs[i] = X509_new(), *issuer = all->certs[signer - forms];
+
+    X509_set_version(cert, f->is_version_1 ? X509_VERSION_1 : X509_VERSION_3);
+    ASN1_INTEGER_set(X509_get_serialNumber(cert), f->letter);
+    X509_gmtime_adj(X509_getm_notBefore(cert), -2L * ONE_HOUR_S);
+    X509_gmtime_adj(X509_getm_notAfter(cert), f->has_expired ? -ONE_HOUR_S : ONE_HOUR_S);
+    X509_NAME_add_entry_by_txt(X509_get_subject_name(cert), "CN", MBSTRING_ASC,
+                               (const unsigned char *)f->name, -1, -1, 0);
+    X509_set_issuer_name(cert, X509_get_subject_name(issuer));
+    X509_set_pubkey(cert, all->keys[(int)f->key]);
+    add_extension(cert, NID_basic_constraints, f->constraints);
+    add_extension(cert, NID_key_usage, f->usage);
+    add_extension(cert, NID_subject_key_identifier, f->id);
+    if (signer != f && signer->id != NULL) {
+        CLEANUP(xfreep) char *der = xasprintf("DER:30038001%s", signer->id);
+
+        add_extension(cert, NID_authority_key_identifier, der);
+    }
+    if (str_eq(f->name, "server"))
+        add_extension(cert, NID_subject_alt_name, "DNS:api.test");
+    assert_true(X509_sign(cert, all->keys[(int)signer->key], EVP_sha256()) > 0);
+}
+
+static char *pem_of_letters(const struct family *all, const char *letters)
+{
+    char *text = xstrdup("");
+
+    for (const char *c = letters; *c != '\0'; c++) {
+        CLEANUP(xfreep) char *before = text, *next = pem_of(all->certs[place_of(*c)]);
+
+        text = xasprintf("%s%s", before, next);
+    }
+    return text;
+}
+
+static bool accepts(const struct family *all, const char *bundle, const char *chain)
+{
+    CLEANUP(xfreep) char *ca = pem_of_letters(all, bundle);
+    CLEANUP(err_done) struct err err = {0};
+    SSL *client, *server = make_server(all->certs[place_of(chain[0])], all->keys[KEYS - 1]);
+    SSL_CTX *ctx;
+    bool ok;
+
+    for (const char *c = chain + 1; *c != '\0'; c++)
+        assert_int_equal(SSL_add1_chain_cert(server, all->certs[place_of(*c)]), 1);
+    assert_int_equal(
+        kube_tls_new(&ctx, &(struct kube_config){0}, &(struct kube_tls_pem){.ca = ca}, &err), 0);
+    client = kube_tls_connect(ctx, "api.test", NULL);
+    ok = shake_hands(client, server);
+    SSL_free(client);
+    SSL_free(server);
+    SSL_CTX_free(ctx);
+    return ok;
+}
+
+static void the_signature_selects_among_cas_with_one_name(void **state)
+{
+    struct family all;
+    unsigned wrong = 0;
+
+    (void)state;
+    for (size_t i = 0; i < KEYS; i++)
+        all.keys[i] = EVP_EC_gen("P-256");
+    for (size_t i = 0; i < ARRAY_SIZE(forms); i++)
+        make_member(&all, i);
+    for (size_t i = 0; i < ARRAY_SIZE(bundles); i++) {
+        if (accepts(&all, bundles[i].bundle, bundles[i].chain) == bundles[i].is_accepted)
+            continue;
+        print_error("wrong for the bundle %s and the chain %s\n", bundles[i].bundle,
+                    bundles[i].chain);
+        wrong++;
+    }
+    for (size_t i = 0; i < ARRAY_SIZE(forms); i++)
+        X509_free(all.certs[i]);
+    for (size_t i = 0; i < KEYS; i++)
+        EVP_PKEY_free(all.keys[i]);
+    assert_int_equal(wrong, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_servers),
+        cmocka_unit_test(the_signature_selects_among_cas_with_one_name),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
