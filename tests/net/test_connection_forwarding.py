@@ -234,6 +234,34 @@ def test_an_invalid_packet_does_not_end_a_forwarded_connection(rules):
     assert denials() == 0
 
 
+def test_a_valid_packet_restarts_the_patience_with_invalid_ones(rules):
+    connections = rules.open_through("oak", 1)[:1]
+    invalid = [segment(connections[0][0].getsockname()[1], flags=0)]
+    rules.steer("elm")
+    assert broken(connections) == 0
+    denials = Counter(rules.net, ["elm"], TO_SERVICE + " ip ttl 18-20")
+    rules.send("elm", TCP, invalid)
+    time.sleep(1.7)  # the patience lasts for 2 s
+    assert broken(connections) == 0
+    rules.send("elm", TCP, invalid)
+    time.sleep(0.5)
+    rules.send("elm", TCP, invalid)
+    assert (broken(connections), denials()) == (0, 0)
+
+
+def test_a_node_that_has_served_a_flow_lets_the_search_go_on_if_it_stays_invalid(rules):
+    """Its entry is outdated, as is that of an entry node whose speaker has not taken an adopted connection back."""
+    connections = rules.open_through("oak", 1)
+    rules.steer("elm")
+    assert broken(connections) == 0
+    ports = [abandon(c) for c in connections]
+    time.sleep(0.1)  # the sequence numbers follow the clock, and must leave the old window
+    rules.steer("fir")
+    connections = [rules.connect(ip, port=port) for ip, port in ports]
+    rules.steer("elm")
+    assert broken(connections) == 0
+
+
 def test_the_first_packet_after_a_move_may_be_outside_the_window(rules):
     """Only a sequence number above the window is invalid on every kernel. That is true for about half of these."""
     connections = [c for c in rules.open_through("oak", 16) if c[0].family == socket.AF_INET]

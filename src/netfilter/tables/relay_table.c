@@ -284,8 +284,7 @@ static void put_invalid(struct nft_batch *b, const struct relay_table *t)
     relay_if_flags(b, t->has_ipvs ? TCP_RST : TCP_RST | TCP_FIN, 0);
     relay_load_flow(b, t);
     nft_if_in(b, RELAY_SERVED_SET);
-    relay_note_moved(b, t); /* the entry may be that of a closed connection with the same ports */
-    nft_verdict(b, NF_DROP);
+    nft_go(b, NFT_JUMP, "doubt");
 
     /* The same for the first packet after a move. An ACK of an unknown connection would be new. */
     if (t->adopts_connections) {
@@ -556,6 +555,8 @@ static void put_deliver(struct nft_batch *b, const struct relay_table *t)
 {
     relay_load_flow(b, t);
     nft_change_set(b, NFT_DYNSET_OP_UPDATE, RELAY_SERVED_SET);
+    relay_load_flow(b, t);
+    nft_change_set(b, NFT_DYNSET_OP_DELETE, "doubted"); /* a valid packet ends the doubt */
     nft_end(b);
 
     for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
@@ -574,8 +575,9 @@ static void put_deliver(struct nft_batch *b, const struct relay_table *t)
     relay_finish(b);
 }
 
-/* The entry may also be that of a closed or abandoned connection with the same ports. So if the
- * packets are still invalid after a while, this chain returns, and the search goes on. */
+/* The entry may also be that of a closed or abandoned connection with the same ports, or the Pod's
+ * node may have adopted the connection. So if all packets are invalid for a while, this chain
+ * returns, and the search goes on. */
 static void put_doubt(struct nft_batch *b, const struct relay_table *t)
 {
     relay_note_moved(b, t);
@@ -584,7 +586,7 @@ static void put_doubt(struct nft_batch *b, const struct relay_table *t)
     relay_load_flow(b, t);
     nft_if_not_in(b, "doubted");
     relay_load_flow(b, t);
-    nft_change_set(b, NFT_DYNSET_OP_ADD, "just_doubted");
+    nft_change_set(b, NFT_DYNSET_OP_UPDATE, "just_doubted");
     relay_load_flow(b, t);
     nft_change_set(b, NFT_DYNSET_OP_ADD, "doubted");
     nft_end(b);
