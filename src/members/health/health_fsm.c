@@ -88,9 +88,10 @@ enum self_standing self_standing(const struct self_health *s, bool has_resumed, 
     return s->has_majority && !is_split ? STANDING_MAJORITY : STANDING_NO_MAJORITY;
 }
 
+/* A node that has lost its only peer has noticed the outage, which may well be that of the peer. */
 void self_health_resume(struct self_health *s, struct mono at)
 {
-    if (!mono_before(s->back, at))
+    if (!mono_before(s->back, at) || (s->state == SELF_CONNECTED && self_was_alone(s, at)))
         return;
     s->back = at;
     if (s->state == SELF_CONNECTED)

@@ -20,7 +20,7 @@
  *   any        it has lost half of them, and its link has no carrier    ISOLATED
  *   ISOLATED   neither is true any more, and it hears a peer            JUST_BACK
  *   ISOLATED   its carrier returns in a tie, and the witness answers    JUST_BACK
- *   CONNECTED  self_health_resume                                       JUST_BACK
+ *   CONNECTED  self_health_resume, unless it was alone                  JUST_BACK
  *   JUST_BACK  SELF_JUST_BACK_NS have passed                            CONNECTED
  *
  * A node that hears exactly half of the nodes probes a witness, the API server. The result only

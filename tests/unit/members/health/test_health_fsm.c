@@ -125,6 +125,28 @@ static void a_stall_counts_once(void **state)
     assert_int_equal(s.state, SELF_CONNECTED);
 }
 
+/* Gossip reports the end of the silence before or after the peer counts as heard. */
+static void the_return_of_the_only_peer_is_no_outage_of_this_node(void **state)
+{
+    const struct self_evidence both = {.heard = 1};
+
+    (void)state;
+    for (int64_t ended_ms = 8500; ended_ms <= 9500; ended_ms += 1000) {
+        struct self_health s = SELF_HEALTH_INIT;
+
+        self_health_update(&s, at(0), (struct self_evidence){.lost = 1});
+        for (int64_t ms = 8500; ms <= 13000; ms += 100) {
+            if (ms >= ended_ms)
+                self_health_resume(&s, at(ended_ms));
+            if (ms >= 9000)
+                self_health_update(&s, at(ms), both);
+            assert_int_equal(s.state, SELF_CONNECTED);
+        }
+        self_health_resume(&s, at(20000)); /* it has not noticed this outage */
+        assert_int_equal(s.state, SELF_JUST_BACK);
+    }
+}
+
 struct watch {
     struct peer_health peer;
     struct self_health self;
@@ -215,8 +237,12 @@ int main(void)
         cmocka_unit_test(isolation_ends_only_when_a_peer_is_heard),
         cmocka_unit_test(the_witness_ends_an_isolation_by_the_carrier),
         cmocka_unit_test(a_stall_counts_once),
+        cmocka_unit_test(the_return_of_the_only_peer_is_no_outage_of_this_node),
         cmocka_unit_test(a_reboot_after_a_graceful_leave_is_noticed),
         cmocka_unit_test(a_stalled_speaker_is_never_dead_in_between),
+        cmocka_unit_test(a_crash_is_no_death_for_a_node_that_has_not_watched),
+        cmocka_unit_test(a_death_without_a_vote_takes_one_second_at_any_size),
+        cmocka_unit_test(other_deaths_wait_for_no_probe),
         cmocka_unit_test(each_step_of_a_failure_is_one_change),
         cmocka_unit_test(probes_of_an_isolated_node_prove_nothing),
     };
