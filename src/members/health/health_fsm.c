@@ -133,11 +133,19 @@ enum { PEERS_AT_FULL_RATE_AFTER_LEAVE = 128 };
  * than Kubernetes needs to remove their endpoints. */
 #define DEAD_PROBE_NS (60 * NS_PER_SEC)
 
-static void lose_speaker(struct peer_health *p, struct mono now, enum speaker_evidence how)
+/* Only its watchers have probed its kernel. They have not voted, so it probably answers. */
+static bool awaits_first_answer(const struct peer_health *p)
+{
+    return p->speaker == SPEAKER_LOST && p->lacks_heartbeats && mono_before(p->answered, p->gone);
+}
+
+static void lose_speaker(struct peer_health *p, struct mono now, enum speaker_evidence how,
+                         const struct self_health *self)
 {
     bool has_answered = mono_is_set(p->answered) && mono_sub(now, p->answered) < PROBE_NS;
+    bool is_unprobed = how == SPEAKER_LOST && p->lacks_heartbeats && self->state != SELF_ISOLATED;
 
-    p->state = how == SPEAKER_LEFT || has_answered ? PEER_SPEAKER_DOWN : PEER_DEAD;
+    p->state = how == SPEAKER_LEFT || has_answered || is_unprobed ? PEER_SPEAKER_DOWN : PEER_DEAD;
     p->gone = p->next_probe = now;
     p->unanswered = 0;
 }
@@ -149,7 +157,7 @@ static void judge_kernel(struct peer_health *p, struct mono now, const struct se
             return;
         p->state = PEER_SPEAKER_DOWN;
         p->next_probe = mono_add(now, PROBE_NS);
-    } else if (self->state == SELF_ISOLATED) {
+    } else if (self->state == SELF_ISOLATED && !awaits_first_answer(p)) {
         p->unanswered = 0;
     } else if (p->unanswered >= PROBE_TRIES && mono_is_due(p->next_probe, now)) {
         p->state = PEER_DEAD;
@@ -169,7 +177,7 @@ bool peer_health_update(struct peer_health *p, struct mono now, enum speaker_evi
         if (before.speaker >= SPEAKER_LEFT || !mono_is_set(p->came))
             p->came = now;
     } else if (before.speaker < SPEAKER_LEFT) {
-        lose_speaker(p, now, speaker);
+        lose_speaker(p, now, speaker, self);
     } else {
         judge_kernel(p, now, self);
     }
@@ -180,7 +188,8 @@ bool peer_health_update(struct peer_health *p, struct mono now, enum speaker_evi
 
 bool peer_health_take_probe(struct peer_health *p, struct mono now, size_t peers)
 {
-    const bool is_urgent = p->speaker == SPEAKER_LEFT && peers < PEERS_AT_FULL_RATE_AFTER_LEAVE;
+    const bool is_urgent = (p->speaker == SPEAKER_LEFT && peers < PEERS_AT_FULL_RATE_AFTER_LEAVE) ||
+                           (p->state == PEER_SPEAKER_DOWN && awaits_first_answer(p));
     int64_t interval_ns =
         is_urgent ? PROBE_NS : PROBE_NS * (int64_t)(1 + peers / PEERS_AT_FULL_RATE);
 

@@ -99,6 +99,7 @@ const char *self_state_name(enum self_state state); /* "just-back" */
  *   any           its speaker is heard                                   HEALTHY or UNREACHABLE
  *   any           its speaker stalls, or leaves gracefully               SPEAKER_DOWN
  *   any           its speaker is lost, and its kernel has just answered  SPEAKER_DOWN
+ *   any           gossip loses it, and it `lacks_heartbeats`             SPEAKER_DOWN
  *   any           its speaker is lost otherwise                          DEAD
  *   SPEAKER_DOWN  four probes in a row get no answer                     DEAD
  *   DEAD          a probe gets an answer                                 SPEAKER_DOWN
@@ -131,6 +132,7 @@ struct peer_health {
     struct mono answered;   /* the last answer of its kernel */
     struct mono next_probe; /* unset: it has a speaker */
     unsigned unanswered;    /* probes in a row */
+    bool lacks_heartbeats;  /* despite fast detection, as for most peers in a ring */
 };
 
 /* Returns whether the state has changed, or a hold-down has begun or ended. Also call it at

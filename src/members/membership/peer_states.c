@@ -94,6 +94,10 @@ static void add_member(const struct roster_member *m, void *arg)
     }
     p->addr = m->addr;
     p->is_watched = p->is_watched || speaker < SPEAKER_LEFT;
+    if (speaker < SPEAKER_LEFT)
+        p->health.lacks_heartbeats =
+            roster_obstacle(s->roster) == NULL &&
+            !roster_heartbeats(s->roster, m->name, &(struct heartbeat_view){0});
     if (speaker != SPEAKER_LEFT || !mono_is_set(p->left))
         p->left = speaker == SPEAKER_LEFT ? mono_now() : (struct mono){0};
     if (told->mac_count > 0) {

@@ -151,6 +151,7 @@ struct watch {
     struct peer_health peer;
     struct self_health self;
     int64_t ms;
+    size_t more_peers; /* than two */
     unsigned probes, changes;
 };
 
@@ -160,7 +161,7 @@ static enum peer_state pass(struct watch *w, int64_t ms, enum speaker_evidence s
     w->probes = w->changes = 0;
     for (int64_t end = w->ms + ms; w->ms < end; w->ms += 10) {
         w->changes += peer_health_update(&w->peer, at(w->ms), speaker, &w->self);
-        if (!peer_health_take_probe(&w->peer, at(w->ms), 2))
+        if (!peer_health_take_probe(&w->peer, at(w->ms), 2 + w->more_peers))
             continue;
         w->probes++;
         if (answers)
@@ -196,6 +197,42 @@ static void a_stalled_speaker_is_never_dead_in_between(void **state)
     peer_health_on_kernel(&w.peer, at(w.ms - 150));
     pass(&w, 5000, SPEAKER_LOST, true);
     assert_int_equal(w.changes, 0);
+}
+
+static void a_crash_is_no_death_for_a_node_that_has_not_watched(void **state)
+{
+    struct watch w = {.peer.lacks_heartbeats = true, .more_peers = 1000};
+
+    (void)state;
+    assert_int_equal(pass(&w, 500, SPEAKER_LOST, false), PEER_SPEAKER_DOWN);
+    assert_int_equal(pass(&w, 500, SPEAKER_LOST, true), PEER_SPEAKER_DOWN);
+    assert_int_equal(pass(&w, 24000, SPEAKER_LOST, true), PEER_SPEAKER_DOWN);
+    assert_in_range(w.probes, 3, 4);
+    assert_int_equal(w.changes, 0);
+}
+
+/* Its watchers may have died with it, or this node may be on the smaller side. */
+static void a_death_without_a_vote_takes_one_second_at_any_size(void **state)
+{
+    (void)state;
+    for (int isolates = 0; isolates < 2; isolates++) {
+        struct watch w = {.peer.lacks_heartbeats = true, .more_peers = 1000};
+
+        assert_int_equal(pass(&w, 500, SPEAKER_LOST, false), PEER_SPEAKER_DOWN);
+        w.self.state = isolates ? SELF_ISOLATED : SELF_CONNECTED;
+        assert_int_equal(pass(&w, 510, SPEAKER_LOST, false), PEER_DEAD);
+    }
+}
+
+static void other_deaths_wait_for_no_probe(void **state)
+{
+    struct watch voted = {.peer.lacks_heartbeats = true}, unwatched = {0};
+    struct watch isolated = {.peer.lacks_heartbeats = true, .self.state = SELF_ISOLATED};
+
+    (void)state;
+    assert_int_equal(pass(&voted, 10, SPEAKER_MISSED, false), PEER_DEAD);
+    assert_int_equal(pass(&unwatched, 10, SPEAKER_LOST, false), PEER_DEAD);
+    assert_int_equal(pass(&isolated, 10, SPEAKER_LOST, false), PEER_DEAD);
 }
 
 static void each_step_of_a_failure_is_one_change(void **state)

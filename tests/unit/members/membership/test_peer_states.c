@@ -14,10 +14,16 @@
 
 #include <cmocka.h>
 
+struct kernel_probes {
+    bool is_unused;
+};
+
 /* The nodes are named by the numbers from `first` to `end` - 1. */
 struct roster {
     unsigned first, end;
     unsigned macs; /* the MAC addresses repeat after that many nodes */
+    const char *obstacle;
+    const char *watched; /* the node whose heartbeats this one gets */
 };
 
 static bool has(const struct roster *r, const char *name)
@@ -59,14 +65,20 @@ enum speaker_evidence roster_speaker(const struct roster *r, const char *name)
 
 bool roster_heartbeats(const struct roster *r, const char *name, struct heartbeat_view *ret)
 {
-    (void)r, (void)name, (void)ret;
-    return false;
+    *ret = (struct heartbeat_view){0};
+    return r->watched != NULL && str_eq(name, r->watched);
+}
+
+const char *roster_obstacle(const struct roster *r)
+{
+    return r->obstacle;
 }
 
 void kernel_probes_send(struct kernel_probes *k, const char *node, struct endpoint to)
 {
-    (void)k, (void)to;
-    fail_msg("probes %s, which has left the cluster", node);
+    (void)to;
+    if (k == NULL)
+        fail_msg("probes %s, which has left the cluster", node);
 }
 
 static void update(struct peer_states *s)
@@ -118,11 +130,38 @@ static void a_machine_returns_with_a_new_name(void **state)
     peer_states_done(&s);
 }
 
+static bool always_exists(void *arg, const char *node)
+{
+    (void)arg, (void)node;
+    return true;
+}
+
+static void a_lost_speaker_is_probed_first_if_fast_detection_has_left_it_to_others(void **state)
+{
+    (void)state;
+    for (int is_fast = 0; is_fast < 2; is_fast++) {
+        struct roster r = {.end = 2, .macs = 2, .obstacle = is_fast ? NULL : "off", .watched = "0"};
+        struct peer_states s = {
+            .roster = &r, .probes = &(struct kernel_probes){0}, .exists = always_exists};
+        enum peer_state peer;
+
+        update(&s);
+        r.first = r.end;
+        r.watched = NULL;
+        update(&s);
+        assert_true(peer_states_find(&s, "0", &peer) && peer == PEER_DEAD);
+        assert_true(peer_states_find(&s, "1", &peer));
+        assert_int_equal(peer, is_fast ? PEER_SPEAKER_DOWN : PEER_DEAD);
+        peer_states_done(&s);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_last_nodes_that_gossip_has_forgotten_are_recognized),
         cmocka_unit_test(a_machine_returns_with_a_new_name),
+        cmocka_unit_test(a_lost_speaker_is_probed_first_if_fast_detection_has_left_it_to_others),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
