@@ -2,6 +2,7 @@
 #include "requests/conntrack_wire.h"
 
 #include "base/ip_wire.h"
+#include "base/macro.h"
 #include "net/attribute_wire.h"
 
 #include <linux/netfilter/nf_conntrack_common.h>
@@ -31,19 +32,16 @@ static bool read_address(struct ip *ret, struct rd tuple, uint16_t type_v4, uint
     return rd_done(&value);
 }
 
-uint32_t fin_labels_read(struct rd attributes)
+uint32_t fin_labels_read(struct rd value)
 {
-    struct rd value = attribute_find(attributes, CTA_LABELS);
     uint32_t labels[4] = {0};
 
     rd_copy(&value, labels, sizeof(labels));
     return labels[3] & (LABEL_SECOND_FIN | LABEL_FIN(0) | LABEL_FIN(1));
 }
 
-uint8_t tcp_state_read(struct rd attributes)
+uint8_t tcp_state_read(struct rd tcp, struct rd labels)
 {
-    const struct rd tcp =
-        attribute_find(attribute_find(attributes, CTA_PROTOINFO), CTA_PROTOINFO_TCP);
     struct rd value = attribute_find(tcp, CTA_PROTOINFO_TCP_STATE);
     const uint8_t state = rd_u8(&value);
     uint32_t repeated = LABEL_SECOND_FIN;
@@ -54,8 +52,7 @@ uint8_t tcp_state_read(struct rd attributes)
         value = attribute_find(tcp, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL + direction);
         repeated |= (rd_u8(&value) & IP_CT_TCP_FLAG_CLOSE_INIT) != 0 ? LABEL_FIN(direction) : 0;
     }
-    return fin_labels_read(attributes) == repeated &&
-                   (~repeated & (LABEL_FIN(0) | LABEL_FIN(1))) != 0
+    return fin_labels_read(labels) == repeated && (~repeated & (LABEL_FIN(0) | LABEL_FIN(1))) != 0
                ? TCP_CONNTRACK_CLOSE_WAIT
                : state;
 }
@@ -68,34 +65,34 @@ bool tcp_state_is_open(uint8_t conntrack_state)
 
 bool flow_decode(struct flow *ret, struct rd payload)
 {
-    struct rd original, reply, protocol, port, endpoint_port, status, timeout;
+    struct rd all[CTA_LABELS + 1], original, reply, protocol, port, endpoint_port;
     struct flow f = {0};
     uint32_t flags;
     uint8_t tcp_state;
 
     rd_skip(&payload, sizeof(struct nfgenmsg));
-    original = attribute_find(payload, CTA_TUPLE_ORIG);
-    reply = attribute_find(payload, CTA_TUPLE_REPLY);
+    attribute_index(all, ARRAY_SIZE(all), payload);
+    original = all[CTA_TUPLE_ORIG];
+    reply = all[CTA_TUPLE_REPLY];
     endpoint_port = attribute_find(attribute_find(reply, CTA_TUPLE_PROTO), CTA_PROTO_SRC_PORT);
     protocol = attribute_find(attribute_find(original, CTA_TUPLE_PROTO), CTA_PROTO_NUM);
     port = attribute_find(attribute_find(original, CTA_TUPLE_PROTO), CTA_PROTO_DST_PORT);
-    status = attribute_find(payload, CTA_STATUS);
     f.path.protocol = rd_u8(&protocol);
     f.path.port = rd_u16(&port);
     f.endpoint_port = rd_u16(&endpoint_port);
-    flags = rd_u32(&status);
+    flags = rd_u32(&all[CTA_STATUS]);
     f.is_masqueraded = (flags & IPS_SRC_NAT) != 0;
     f.is_answered = (flags & IPS_SEEN_REPLY) != 0;
-    tcp_state = tcp_state_read(payload);
+    tcp_state =
+        tcp_state_read(attribute_find(all[CTA_PROTOINFO], CTA_PROTOINFO_TCP), all[CTA_LABELS]);
     f.is_offloaded = (flags & IPS_OFFLOAD) != 0;
     f.is_open = f.is_answered && (tcp_state_is_open(tcp_state) ||
                                   (f.is_offloaded && f.path.protocol == PROTOCOL_TCP));
     f.is_time_wait = tcp_state == TCP_CONNTRACK_TIME_WAIT;
     f.is_reset = tcp_state == TCP_CONNTRACK_CLOSE;
     f.is_syn_sent = tcp_state == TCP_CONNTRACK_SYN_SENT;
-    timeout = attribute_find(payload, CTA_TIMEOUT);
-    f.expires_s = rd_u32(&timeout);
-    if (!rd_done(&protocol) || !rd_done(&port) || !rd_done(&status) ||
+    f.expires_s = rd_u32(&all[CTA_TIMEOUT]);
+    if (!rd_done(&protocol) || !rd_done(&port) || !rd_done(&all[CTA_STATUS]) ||
         !read_address(&f.path.ip, original, CTA_IP_V4_DST, CTA_IP_V6_DST) ||
         !read_address(&f.client, original, CTA_IP_V4_SRC, CTA_IP_V6_SRC) ||
         !read_address(&f.path.endpoint, reply, CTA_IP_V4_SRC, CTA_IP_V6_SRC))

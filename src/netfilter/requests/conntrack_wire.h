@@ -43,8 +43,9 @@ struct flow {
 #define LABEL_SECOND_FIN (1u << 29)
 #define LABEL_FIN(direction) (1u << (30 + (direction)))
 
-uint32_t fin_labels_read(struct rd attributes); /* of an entry */
-uint8_t tcp_state_read(struct rd attributes);   /* corrected by those labels */
+/* The arguments are the values of an entry's CTA_LABELS and CTA_PROTOINFO_TCP. */
+uint32_t fin_labels_read(struct rd value);
+uint8_t tcp_state_read(struct rd tcp, struct rd labels); /* corrected by those labels */
 /* After a FIN, the other side can go on sending for as long as it likes. */
 bool tcp_state_is_open(uint8_t conntrack_state);
 

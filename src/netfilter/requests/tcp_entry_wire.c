@@ -2,6 +2,7 @@
 #include "requests/tcp_entry_wire.h"
 
 #include "base/ip_wire.h"
+#include "base/macro.h"
 #include "net/attribute_wire.h"
 #include "requests/conntrack_wire.h"
 
@@ -17,33 +18,45 @@ enum { TAG_BIT = IP_CT_EXP_CHALLENGE_ACK, FIN_BIT = IP_CT_TCP_FLAG_CLOSE_INIT };
 
 /* --- reading --- */
 
-static bool read_end(struct flow_end *ret, struct rd tuple, bool is_source)
+/* Both return 0 if the attribute is missing. */
+static uint8_t u8_in(struct rd value)
 {
-    const struct rd ips = attribute_find(tuple, CTA_TUPLE_IP);
-    const bool is_v4 = attribute_find(ips, CTA_IP_V4_SRC).left > 0;
-    struct rd ip = is_v4 ? attribute_find(ips, is_source ? CTA_IP_V4_SRC : CTA_IP_V4_DST)
-                         : attribute_find(ips, is_source ? CTA_IP_V6_SRC : CTA_IP_V6_DST);
-    struct rd port = attribute_find(attribute_find(tuple, CTA_TUPLE_PROTO),
-                                    is_source ? CTA_PROTO_SRC_PORT : CTA_PROTO_DST_PORT);
+    return rd_u8(&value);
+}
 
-    ret->ip = rd_ip(&ip, is_v4 ? IP_V4 : IP_V6);
+static uint32_t u32_in(struct rd value)
+{
+    return rd_u32(&value);
+}
+
+static bool read_end(struct flow_end *ret, struct rd v4, struct rd v6, struct rd port)
+{
+    struct rd ip = v4.left > 0 ? v4 : v6;
+
+    ret->ip = rd_ip(&ip, v4.left > 0 ? IP_V4 : IP_V6);
     ret->port = rd_u16(&port);
     return rd_done(&ip) && rd_done(&port);
 }
 
-/* Both return 0 if the attribute is missing. */
-static uint8_t find_u8(struct rd in, uint16_t type)
+struct tuple {
+    struct flow_end from, to;
+    uint8_t protocol;
+    bool has_zone;
+};
+
+static bool read_tuple(struct tuple *ret, struct rd r)
 {
-    struct rd value = attribute_find(in, type);
+    struct rd parts[CTA_TUPLE_ZONE + 1], ips[CTA_IP_V6_DST + 1], ports[CTA_PROTO_DST_PORT + 1];
 
-    return rd_u8(&value);
-}
-
-static uint32_t find_u32(struct rd in, uint16_t type)
-{
-    struct rd value = attribute_find(in, type);
-
-    return rd_u32(&value);
+    attribute_index(parts, ARRAY_SIZE(parts), r);
+    attribute_index(ips, ARRAY_SIZE(ips), parts[CTA_TUPLE_IP]);
+    attribute_index(ports, ARRAY_SIZE(ports), parts[CTA_TUPLE_PROTO]);
+    ret->protocol = u8_in(ports[CTA_PROTO_NUM]);
+    ret->has_zone = parts[CTA_TUPLE_ZONE].left > 0;
+    return read_end(&ret->from, ips[CTA_IP_V4_SRC], ips[CTA_IP_V6_SRC],
+                    ports[CTA_PROTO_SRC_PORT]) &&
+           read_end(&ret->to, ips[CTA_IP_V4_DST], ips[CTA_IP_V6_DST], ports[CTA_PROTO_DST_PORT]) &&
+           ret->from.ip.family == ret->to.ip.family;
 }
 
 /* A number of two bits has one of them in the flags of each direction. */
@@ -52,11 +65,16 @@ static uint8_t number_in(const uint8_t flags[2], uint8_t bit)
     return (uint8_t)(((flags[0] & bit) != 0 ? 1 : 0) | ((flags[1] & bit) != 0 ? 2 : 0));
 }
 
-static void read_flags(struct tcp_entry *e, struct rd tcp)
+static void read_tcp(struct tcp_entry *e, struct rd tcp)
 {
-    const uint8_t flags[] = {find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL),
-                             find_u8(tcp, CTA_PROTOINFO_TCP_FLAGS_REPLY)};
+    struct rd all[CTA_PROTOINFO_TCP_FLAGS_REPLY + 1];
+    uint8_t flags[2];
 
+    attribute_index(all, ARRAY_SIZE(all), tcp);
+    flags[0] = u8_in(all[CTA_PROTOINFO_TCP_FLAGS_ORIGINAL]);
+    flags[1] = u8_in(all[CTA_PROTOINFO_TCP_FLAGS_REPLY]);
+    e->scales[0] = u8_in(all[CTA_PROTOINFO_TCP_WSCALE_ORIGINAL]);
+    e->scales[1] = u8_in(all[CTA_PROTOINFO_TCP_WSCALE_REPLY]);
     e->is_liberal = (flags[0] & flags[1] & IP_CT_TCP_FLAG_BE_LIBERAL) != 0;
     e->lacks_scales = e->is_liberal && (flags[0] & flags[1] & IP_CT_TCP_FLAG_WINDOW_SCALE) == 0;
     e->has_original_ack = (flags[0] & IP_CT_TCP_FLAG_MAXACK_SET) != 0;
@@ -67,37 +85,32 @@ static void read_flags(struct tcp_entry *e, struct rd tcp)
 
 bool tcp_entry_decode(struct tcp_entry *ret, struct rd payload)
 {
-    struct rd original, reply, tcp;
-    struct tcp_entry e = {0};
+    struct rd all[CTA_LABELS + 1], tcp;
+    struct tuple original, reply;
+    struct tcp_entry e;
     uint32_t status;
 
     rd_skip(&payload, sizeof(struct nfgenmsg));
-    original = attribute_find(payload, CTA_TUPLE_ORIG);
-    reply = attribute_find(payload, CTA_TUPLE_REPLY);
-    tcp = attribute_find(attribute_find(payload, CTA_PROTOINFO), CTA_PROTOINFO_TCP);
-    if (find_u8(attribute_find(original, CTA_TUPLE_PROTO), CTA_PROTO_NUM) != PROTOCOL_TCP ||
-        !read_end(&e.from, original, true) || !read_end(&e.to, original, false) ||
-        !read_end(&e.new_to, reply, true) || !read_end(&e.new_from, reply, false) ||
-        e.from.ip.family != e.new_from.ip.family)
+    attribute_index(all, ARRAY_SIZE(all), payload);
+    if (!read_tuple(&original, all[CTA_TUPLE_ORIG]) || original.protocol != PROTOCOL_TCP ||
+        !read_tuple(&reply, all[CTA_TUPLE_REPLY]) || original.from.ip.family != reply.to.ip.family)
         return false;
-    status = find_u32(payload, CTA_STATUS);
-    e.mark = find_u32(payload, CTA_MARK);
-    e.expires_s = find_u32(payload, CTA_TIMEOUT);
-    e.scales[0] = find_u8(tcp, CTA_PROTOINFO_TCP_WSCALE_ORIGINAL);
-    e.scales[1] = find_u8(tcp, CTA_PROTOINFO_TCP_WSCALE_REPLY);
-    e.has_zone = attribute_find(payload, CTA_ZONE).left +
-                     attribute_find(original, CTA_TUPLE_ZONE).left +
-                     attribute_find(reply, CTA_TUPLE_ZONE).left >
-                 0;
-    e.state = tcp_state_read(payload);
-    e.has_original_fin = (fin_labels_read(payload) & LABEL_FIN(0)) != 0;
+    e = (struct tcp_entry){
+        .from = original.from, .to = original.to, .new_from = reply.to, .new_to = reply.from};
+    tcp = attribute_find(all[CTA_PROTOINFO], CTA_PROTOINFO_TCP);
+    status = u32_in(all[CTA_STATUS]);
+    e.mark = u32_in(all[CTA_MARK]);
+    e.expires_s = u32_in(all[CTA_TIMEOUT]);
+    e.has_zone = all[CTA_ZONE].left > 0 || original.has_zone || reply.has_zone;
+    e.state = tcp_state_read(tcp, all[CTA_LABELS]);
+    e.has_original_fin = (fin_labels_read(all[CTA_LABELS]) & LABEL_FIN(0)) != 0;
     e.is_offloaded = (status & IPS_OFFLOAD) != 0;
     /* In LAST_ACK, the last data may still be missing. */
     e.is_open =
         e.is_offloaded || ((tcp_state_is_open(e.state) || e.state == TCP_CONNTRACK_LAST_ACK) &&
                            (status & IPS_ASSURED) != 0);
     e.is_closed = e.state == TCP_CONNTRACK_TIME_WAIT || e.state == TCP_CONNTRACK_CLOSE;
-    read_flags(&e, tcp);
+    read_tcp(&e, tcp);
     *ret = e;
     return true;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "net/attribute_wire.h"
 
+#include <assert.h>
 #include <linux/netlink.h>
 
 bool attribute_next(struct rd *r, struct attribute *ret)
@@ -27,6 +28,23 @@ struct rd attribute_find(struct rd r, uint16_t type)
             return a.value;
     }
     return rd_from("", 0);
+}
+
+void attribute_index(struct rd *ret, size_t count, struct rd r)
+{
+    const struct rd empty = rd_from("", 0);
+    struct attribute a;
+    uint64_t seen = 0;
+
+    assert(count <= 64);
+    for (size_t i = 0; i < count; i++)
+        ret[i] = empty;
+    while (attribute_next(&r, &a)) {
+        if (a.type >= count || (seen >> a.type & 1) != 0)
+            continue;
+        seen |= UINT64_C(1) << a.type;
+        ret[a.type] = a.value;
+    }
 }
 
 struct ip attribute_ip(struct rd value)

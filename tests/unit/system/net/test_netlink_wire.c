@@ -3,6 +3,7 @@
 #include "net/netlink_wire.h"
 
 #include "base/mem.h"
+#include "net/attribute_wire.h"
 #include "net/netlink_socket.h"
 
 #include <errno.h>
@@ -77,11 +78,36 @@ static void an_attribute_above_64_kib_is_refused(void **state)
     assert_false(fits(65525, true)); /* a nest includes the padding of its content */
 }
 
+static void the_index_has_the_same_values_as_a_search(void **state)
+{
+    const uint16_t types[] = {2, 4, 2, 0, 70, 1};
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
+
+    (void)state;
+    netlink_begin(&w, 77, 0, NULL, 0);
+    for (size_t i = 0; i < ARRAY_SIZE(types); i++)
+        netlink_put(&w, types[i], "abcdef", i); /* the first one is empty */
+    for (size_t len = 0; len <= w.out.len - NLMSG_HDRLEN; len++) {
+        const struct rd r = rd_from(w.out.start + NLMSG_HDRLEN, len);
+        struct rd values[4];
+
+        attribute_index(values, ARRAY_SIZE(values), r);
+        for (size_t type = 0; type < ARRAY_SIZE(values); type++) {
+            const struct rd found = attribute_find(r, (uint16_t)type);
+
+            assert_false(values[type].bad);
+            assert_int_equal(values[type].left, found.left);
+            assert_memory_equal(values[type].pos, found.pos, found.left);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(messages_survive_the_growth_of_the_buffer),
         cmocka_unit_test(an_attribute_above_64_kib_is_refused),
+        cmocka_unit_test(the_index_has_the_same_values_as_a_search),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
