@@ -13,10 +13,20 @@
 enum handoff_result adoption_inspect(struct mnl_socket *nl, struct handoff_flow *f,
                                      struct adoption *ret)
 {
-    struct tcp_entry *taken = &ret->taken, *bypass = &ret->bypass;
-    const bool has_any = tcp_entry_find(nl, f->source, f->pod, bypass) == 0;
-    const bool has_bypass = has_any && tcp_entry_leads(bypass, f->source, f->client);
+    struct tcp_entry e;
 
+    return adoption_inspect_with(nl, f, tcp_entry_find(nl, f->source, f->pod, &e) == 0 ? &e : NULL,
+                                 ret);
+}
+
+enum handoff_result adoption_inspect_with(struct mnl_socket *nl, struct handoff_flow *f,
+                                          const struct tcp_entry *found, struct adoption *ret)
+{
+    struct tcp_entry *taken = &ret->taken, *bypass = &ret->bypass;
+    const bool has_any = found != NULL;
+    const bool has_bypass = has_any && tcp_entry_leads(found, f->source, f->client);
+
+    *bypass = has_any ? *found : (struct tcp_entry){.from = f->source, .to = f->pod};
     /* The client's next connection has another source port, or its SYN has made the entry strict.
      */
     if (tcp_entry_find(nl, f->client, f->service, taken) < 0 || !tcp_entry_was_taken(taken, f) ||

@@ -19,6 +19,10 @@ struct adoption {
  */
 enum handoff_result adoption_inspect(struct mnl_socket *nl, struct handoff_flow *f,
                                      struct adoption *ret);
+/* The same for a caller that has just looked up the entry from the source to the Pod. `found` is
+ * NULL if that has failed. */
+enum handoff_result adoption_inspect_with(struct mnl_socket *nl, struct handoff_flow *f,
+                                          const struct tcp_entry *found, struct adoption *ret);
 
 /* The results become HANDOFF_RETURNED, HANDOFF_KERNEL, or one of the above. */
 void give_back_all(struct mnl_socket *nl, const char *owner, const struct handoff_request *q);

@@ -79,7 +79,8 @@ static enum handoff_result look_up(const struct job *j, struct handoff_flow *f)
 static enum handoff_result verify(const struct job *j, struct handoff_flow *f)
 {
     struct tcp_entry own;
-    const bool has_own = tcp_entry_find_own(j->nl, f, &own);
+    const bool has_any = tcp_entry_find(j->nl, f->source, f->pod, &own) == 0;
+    const bool has_own = has_any && tcp_entry_leads(&own, f->source, f->pod) && own.is_open;
     enum handoff_result adoption;
     struct adoption a;
 
@@ -90,7 +91,7 @@ static enum handoff_result verify(const struct job *j, struct handoff_flow *f)
         f->fins = own.fins;
         return HANDOFF_OK;
     }
-    adoption = adoption_inspect(j->nl, f, &a);
+    adoption = adoption_inspect_with(j->nl, f, has_any ? &own : NULL, &a);
     if (own.is_closed && own.tag == j->request->tag) /* the entry node may have missed a FIN */
         f->fins = FINS_OF_BOTH;
     if (!has_own || j->request->step != SHADOW_TAG)
