@@ -46,6 +46,25 @@ def test_an_unrelated_edit_beside_an_unchanged_input_passes(steellb, checkout, w
     assert steellb("plan", "--against", old, "-f", moved).status == 3
 
 
+@pytest.mark.parametrize("place", ["base/web.yaml", "shared/web.yaml", "web.yaml", "prod/below/web.yaml"])
+@pytest.mark.parametrize("also_in", [None, "dev", "staging"])
+def test_an_overlay_patches_a_file_of_another_directory(steellb, tmp_path, write, place, also_in):
+    """Flux allows that. The directories are read in the order of their names, which must not matter."""
+    def repository(side, ip, addresses=HOME):
+        patch = json.dumps([{"op": "add", "path": "/spec/loadBalancerIP", "value": ip}])
+        files = {place: [service("web", "shop")], "pools/all.yaml": [pool("home", addresses), l2_advertisement()],
+                 "prod/kustomization.yaml": [{"resources": ["../" + place], "patches": [{"target": {"kind": "Service"}, "patch": patch}]}]}
+        if also_in:
+            files[f"{also_in}/kustomization.yaml"] = [{"resources": ["../" + place]}]
+        for name, documents in files.items():
+            (tmp_path / side / name).parent.mkdir(parents=True, exist_ok=True)
+            write(f"{side}/{name}", *documents)
+        return tmp_path / side
+    old = repository("old", "192.0.2.9")
+    assert [steellb("plan", "-R", "--against", old, "-f", new).status
+            for new in (old, repository("moved", "192.0.2.10"), repository("shrunk", "192.0.2.9", "192.0.2.0/29"))] == [0, 3, 3]
+
+
 POOL_TEMPLATE = "apiVersion: metallb.io/v1beta1\nkind: IPAddressPool\nmetadata:\n  name: home\nspec:\n  addresses:\n  - %s\n"
 SETTINGS = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings}\ndata: {RANGE: %s, OTHER: %s}\n"
 

@@ -203,12 +203,33 @@ static bool is_remote(const char *name)
            strstr(name, "?ref=") != NULL || strncmp(name, "github.com/", 11) == 0;
 }
 
+static void add_document(struct repository *r, struct document d)
+{
+    r->documents =
+        array_grow(r->documents, &r->document_cap, r->document_count + 1, sizeof(*r->documents));
+    r->documents[r->document_count++] = d;
+}
+
+/* A file belongs to each folder that lists it, even if the walk has found it elsewhere before. */
 static void note_listed(struct repository *r, int at, const char *path)
 {
     CLEANUP(xfreep) char *real = realpath(path, NULL);
+    const struct repository_file *known = real != NULL ? map_find_str(&r->files, real) : NULL;
+    const bool is_shared =
+        real != NULL && map_put_str(&r->listed, arena_strdup(r->arena, real), r) != NULL;
 
-    if (real != NULL && map_put_str(&r->listed, arena_strdup(r->arena, real), r) != NULL)
+    if (is_shared)
         r->folders[at].unsupported = "a file that is listed in resources more than once";
+    if (known == NULL)
+        return;
+    r->folders[at].has_unread_resource |= !known->can_be_patched;
+    for (size_t i = known->first; known->can_be_patched && i < known->end; i++) {
+        if (is_shared) {
+            json_incref(r->documents[i].json);
+            add_document(r, r->documents[i]);
+        }
+        r->documents[is_shared ? r->document_count - 1 : i].folder = at;
+    }
 }
 
 /* Reads a resource of a kustomization.yaml: a file or folder. Remote resources are ignored. */
@@ -665,9 +686,7 @@ static void repository_commit(struct repository *r, struct load *l)
         d.folder = r->is_in_folder ? r->folder : NO_FOLDER;
         d.is_patch = r->is_patch;
         d.target = r->target;
-        r->documents = array_grow(r->documents, &r->document_cap, r->document_count + 1,
-                                  sizeof(*r->documents));
-        r->documents[r->document_count++] = d;
+        add_document(r, d);
     }
     l->document_count = 0; /* moved to the repository */
     for (size_t i = 0; i < ARRAY_SIZE(l->skipped); i++) {
@@ -731,14 +750,18 @@ int repository_load_file(struct manifest *m, const char *path, struct err *err)
 {
     struct repository *r = m->repository;
     CLEANUP(xfreep) char *real = realpath(path, NULL);
+    struct repository_file *file;
     int result;
 
-    if (real != NULL) {
-        if (map_find_str(&r->files, real) != NULL)
-            return 0;
-        (void)map_put_str(&r->files, arena_strdup(r->arena, real), r);
-    }
+    if (real != NULL && map_find_str(&r->files, real) != NULL)
+        return 0;
+    file = arena_alloc(r->arena, sizeof(*file));
+    if (real != NULL)
+        (void)map_put_str(&r->files, arena_strdup(r->arena, real), file);
+    file->first = r->document_count;
     result = manifest_load_entry(m, path, err);
+    file->end = r->document_count;
+    file->can_be_patched = result >= 0 && r->is_in_folder && !r->is_patch;
     return result < 0 ? skip_unreadable(r, path, result, err) : result;
 }
 

@@ -23,6 +23,11 @@ struct repository_folder {
     size_t path_named; /* number of the user's path through which it was found */
 };
 
+struct repository_file {
+    size_t first, end;   /* its documents, until repository_settle */
+    bool can_be_patched; /* otherwise its objects are not among these */
+};
+
 /* An invalid file or object that was skipped. */
 struct invalid_input {
     const char *text;
@@ -40,8 +45,8 @@ struct repository {
     size_t folder_count, folder_cap;
     size_t file_count, object_count; /* numbers of those read */
     size_t paths_named;              /* number of folders that the user named so far */
-    struct map listed;               /* the files that a kustomization.yaml names, likewise */
-    struct map files;                /* their paths, from realpath */
+    struct map files;                /* those read: realpath -> struct repository_file */
+    struct map listed;               /* the files that a kustomization.yaml names, by realpath */
     struct {
         const char **items; /* owned array */
         size_t count, cap;
