@@ -281,20 +281,14 @@ static bool is_condition_right(const struct config_state *s, const struct config
 
 /* --- writes --- */
 
-/* A 404 for an object that the store has only means that it was deleted; the watch will report
- * that. */
-static bool is_missing_resource(const struct config_state *s, const struct kube_reply *reply)
-{
-    return reply->status == 403 || (reply->status == 404 && stored(s) == NULL);
-}
-
+/* A 404 is not logged. The watch tells a deleted object from a missing resource type. */
 static void write_failed(struct config_state *s, const struct kube_reply *reply)
 {
-    if (is_missing_resource(s, reply)) {
+    if (reply->status == 403) {
         kube_lack_begin(&s->lack, object_kind_name(OBJ_CONFIGURATION_STATE), reply->status,
                         reply->text);
         s->pause_ns = s->pause_ns > LACK_PAUSE_NS ? s->pause_ns : LACK_PAUSE_NS;
-    } else if (log_limit_pass(&s->limit, mono_now().ns, LOG_INTERVAL_NS)) {
+    } else if (reply->status != 404 && log_limit_pass(&s->limit, mono_now().ns, LOG_INTERVAL_NS)) {
         log_warn("cannot write ConfigurationState", F_S("name", s->name),
                  F_S("error", reply->text));
     }

@@ -3,6 +3,7 @@
 #include "kube/kube_config_state.h"
 
 #include "../net/fake_clock.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/text.h"
@@ -359,6 +360,32 @@ static void comes_back(void **state)
     assert_string_equal(status_text(f, "result"), "Invalid");
 }
 
+static void count_line(void *count, enum log_level level, const char *line, size_t len)
+{
+    (void)level;
+    (void)line;
+    (void)len;
+    ++*(unsigned *)count;
+}
+
+/* The watch delivers the deletion before the 404 arrives. */
+static void is_deleted_during_a_write(void **state)
+{
+    struct fixture *f = *state;
+    unsigned lines = 0;
+
+    start(f);
+    config_state_report(f->s, "x");
+    (void)await_request(f);
+    json_decref(TAKE(f->object));
+    deliver(f);
+    log_set_output(count_line, &lines);
+    settle(f);
+    log_set_output(NULL, NULL);
+    assert_int_equal(lines, 0);
+    assert_string_equal(status_text(f, "result"), "Invalid");
+}
+
 static void fits_the_schema(void **state)
 {
     struct fixture *f = *state;
@@ -452,12 +479,19 @@ static void ends_while_writing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(is_created),           TEST(is_created_once),
-        TEST(learns_while_refused), TEST(is_patient_without_a_right),
-        TEST(needs_no_pod),         TEST(reports),
-        TEST(is_kept_in_order),     TEST(comes_back),
-        TEST(fits_the_schema),      TEST(results),
-        TEST(tries_again),          TEST(ends_while_writing),
+        TEST(is_created),
+        TEST(is_created_once),
+        TEST(learns_while_refused),
+        TEST(is_patient_without_a_right),
+        TEST(needs_no_pod),
+        TEST(reports),
+        TEST(is_kept_in_order),
+        TEST(comes_back),
+        TEST(fits_the_schema),
+        TEST(results),
+        TEST(tries_again),
+        TEST(ends_while_writing),
+        TEST(is_deleted_during_a_write),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
