@@ -170,6 +170,13 @@ def test_the_annotation_only_adds_clients(site, layout):
     until(lambda: " 1790" not in site.sh("oak", both("rule", "route show table all")), PATIENCE, "the removal")
 
 
+def test_a_route_via_the_own_ip_leads_to_the_link(site):
+    """A copy that the kernel refuses would cause a warning some seconds later."""
+    site.sh("oak", f"ip route add 198.18.60.0/24 via {at(4, DMZ, 11)} dev eth1")
+    site.advertise(GATEWAYS)
+    until(lambda: "198.18.60.0/24 dev eth1 table 17900" in site.sh("oak", "ip route show table all"), PATIENCE, "the copy")
+
+
 def test_an_address_from_dhcpv6_identifies_the_link(site):
     site.sh("oak", f"ip addr del {cidr(6, DMZ, 11)} dev eth1; ip addr add {at(6, DMZ, 11)}/128 dev eth1")
     site.sh("oak", f"ip route add {cidr(6, DMZ)} dev eth1")

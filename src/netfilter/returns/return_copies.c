@@ -70,6 +70,18 @@ static int list_routes(struct mnl_socket *nl, struct route_list *l, enum ip_fami
     return r == -ENOENT ? 0 : r; /* the table has never had a route */
 }
 
+/* In IPv4, a route via the node's own IP leads to the link itself. The kernel refuses that IP as
+ * the router of a copy, which has RTNH_F_ONLINK. */
+static int copy_route(struct mnl_socket *nl, struct route_entry e, size_t place)
+{
+    const int r = return_route_copy(nl, &e, place);
+
+    if (r != -EINVAL || e.router.family != IP_V4)
+        return r;
+    e.router = (struct ip){0};
+    return return_route_copy(nl, &e, place);
+}
+
 int return_copies_put(struct mnl_socket *nl, struct return_link *link, size_t place,
                       enum ip_family family)
 {
@@ -92,7 +104,7 @@ int return_copies_put(struct mnl_socket *nl, struct return_link *link, size_t pl
         }
         if (old == NULL || old->ifindex != e->ifindex || !ip_eq(old->router, e->router) ||
             old->mtu != e->mtu) {
-            r = return_route_copy(nl, e, place);
+            r = copy_route(nl, *e, place);
             result = r < 0 ? r : result;
         }
         if (old != NULL)
