@@ -125,6 +125,7 @@ static const struct pool *pool_of(void *arg, struct ip ip)
 struct router_search {
     const struct pool *pool;
     enum ip_family family;
+    size_t skipped; /* the number of matching peers that remain to be skipped */
     struct ip found;
 };
 
@@ -149,14 +150,14 @@ static void find_router(void *arg, const struct peering_peer_view *v)
 
     if (s->found.family == IP_NONE && v->bgp.state == BGP_STATE_ESTABLISHED &&
         v->bgp.key.address.family == s->family && !ip_is_link_local(v->bgp.key.address) &&
-        gets_routes(s->pool, v->bgp.name))
+        gets_routes(s->pool, v->bgp.name) && s->skipped-- == 0)
         s->found = v->bgp.key.address;
 }
 
-static struct ip router_of(void *arg, struct ip ip)
+static struct ip router_of(void *arg, struct ip ip, size_t index)
 {
     const struct announcer *a = arg;
-    struct router_search s = {.pool = pool_of(arg, ip), .family = ip.family};
+    struct router_search s = {.pool = pool_of(arg, ip), .family = ip.family, .skipped = index};
 
     if (s.pool != NULL)
         peering_each_peer(a->peering, find_router, &s);
@@ -167,7 +168,7 @@ static enum capture_role role_of(void *arg, struct ip ip)
 {
     const struct announcer *a = arg;
 
-    if (l2_has(a->l2, ip) || router_of(arg, ip).family != IP_NONE)
+    if (l2_has(a->l2, ip) || router_of(arg, ip, 0).family != IP_NONE)
         return CAPTURE_NEXT_HOP;
     return pool_of(arg, ip) != NULL ? CAPTURE_IN_POOL : CAPTURE_FOREIGN;
 }

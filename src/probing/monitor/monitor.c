@@ -71,8 +71,12 @@ static void end_round(struct monitor *m, struct asking *asking)
     enum cause before = w->scheduled.cause, cause = asking->worst.cause;
     struct mono now = mono_now();
     bool counts = schedule_end(&m->schedule, &w->scheduled, cause, now);
+    bool has_switched =
+        w->answered == 0 && !asking->is_recalled &&
+        (cause == CAUSE_NEVER_ANSWERED || cause == CAUSE_REJECTED || cause == CAUSE_ONLY_ROUTER) &&
+        w->port_count > 0 && monitor_choose_router(m, w, true);
     bool differs = counts && (cause != before || w->port != asking->worst.port ||
-                              (cause == CAUSE_REJECTED && !str_eq(text, w->text)));
+                              (cause == CAUSE_REJECTED && !has_switched && !str_eq(text, w->text)));
     bool may_complain = !asking->is_recalled; /* only our own evidence can move an IP */
     bool had_hops = *traced_finding(w->traced).text != '\0';
 
@@ -386,6 +390,7 @@ static void ask(struct monitor *m, struct watched *w)
     *asking = (struct asking){.next = m->asking, .monitor = m, .watched = w};
     m->asking = asking;
     m->asking_count++;
+    (void)monitor_choose_router(m, w, false); /* a change needs no report */
     if (monitor_path(m, w, &asking->path) &&
         (ask_next_hop(asking) || ask_own_share(asking) ||
          ask_port(asking, (struct probe_question){.ip = w->ip, .via = asking->path.via})))

@@ -63,8 +63,9 @@ struct monitor_options {
     struct monitor_memory memory;
     struct event_base *base;
     int64_t interval_ns; /* --probe-interval */
-    /* A router that gets the route to the address, and has a session with this node; or IP_NONE. */
-    struct ip (*router)(void *arg, struct ip ip);
+    /* The peers that get the route to the address, and have a session with this node, by index.
+     * IP_NONE after the last one. */
+    struct ip (*router)(void *arg, struct ip ip, size_t index);
     /* Fills in the stations and the announcer (monitor_wish.announcer) of o->probe. */
     void (*identify)(void *arg, uint32_t announcer, struct observation *o);
     /* link_hosts_find for the address, with `owner` (may be NULL) as the first witness. */

@@ -5,9 +5,37 @@
 #include "base/text.h"
 #include "monitor/monitor_int.h"
 
+static uint32_t hash_of(struct ip ip)
+{
+    return (uint32_t)hash_text(HASH_START, ip_format(ip).s);
+}
+
+static struct ip router_of(const struct monitor *m, const struct watched *w, bool skips)
+{
+    const struct monitor_options *o = &m->options;
+    struct ip found;
+    size_t i = 0;
+
+    while ((found = o->router(o->arg, w->ip, i)).family != IP_NONE && hash_of(found) != w->router)
+        i++;
+    found = skips ? o->router(o->arg, w->ip, i + 1) : found;
+    return found.family != IP_NONE ? found : o->router(o->arg, w->ip, 0);
+}
+
+bool monitor_choose_router(const struct monitor *m, struct watched *w, bool skips)
+{
+    const struct ip router = w->is_routed ? router_of(m, w, skips) : (struct ip){0};
+
+    if (router.family == IP_NONE || hash_of(router) == w->router)
+        return false;
+    w->router = hash_of(router);
+    w->answered = 0;
+    return true;
+}
+
 bool monitor_path(const struct monitor *m, const struct watched *w, struct probe_path *ret)
 {
-    struct ip to = w->is_routed ? m->options.router(m->options.arg, w->ip) : w->ip;
+    struct ip to = w->is_routed ? router_of(m, w, false) : w->ip;
 
     return to.family != IP_NONE && probe_path_find(ret, m->tools.interfaces, m->tools.routes, to);
 }
@@ -102,7 +130,7 @@ static void add_ports(struct capture_target *t, const struct watched *w, uint16_
 static void add_gateways(const struct monitor *m, struct hop_test_options *test)
 {
     struct path_evidence *e = &test->evidence;
-    struct ip peer = m->options.router(m->options.arg, e->target.ip);
+    struct ip peer = m->options.router(m->options.arg, e->target.ip, 0);
     struct link_hosts hosts;
 
     test->control = next_hop_of(m, e->nodes[0].name, &test->path);

@@ -23,6 +23,7 @@ struct watched {
     struct grace *grace;   /* of the holder */
     uint32_t announcer;
     uint32_t last_hop; /* hash of the node that answered last, or of the next hop probed last */
+    uint32_t router;   /* hash of the BGP peer through which `answered` was found */
     uint32_t took_us, since_s;
     uint8_t result, owners;   /* enum probe_result; diagnosis_owners */
     uint8_t port, port_count; /* `port`: the index of that of the cause */
@@ -89,6 +90,9 @@ void monitor_each_watched(const struct monitor *m, void (*fn)(void *arg, struct 
 struct prefix monitor_subnet_of(struct monitor *m, struct ip ip); /* zeroed: none of this node */
 
 /* monitor_hops.c */
+/* A peer may forward nothing, as a route reflector does. So probes stay with one peer while it has
+ * a session, unless `skips`. Returns true if they have changed to another. */
+bool monitor_choose_router(const struct monitor *m, struct watched *w, bool skips);
 bool monitor_path(const struct monitor *m, const struct watched *w, struct probe_path *ret);
 struct tracer *monitor_new_tracer(struct monitor *m);
 void monitor_hint(struct monitor *m, struct watched *w, enum retest_hint hint, uint16_t port);

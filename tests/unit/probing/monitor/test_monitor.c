@@ -30,7 +30,7 @@ struct fixture {
     struct monitor *monitor;
     struct watched *watched; /* of the only holder, which is this object */
     struct fake_host hosts[HOSTS];
-    struct ip router;
+    struct ip router, reflector; /* BGP peers; the reflector is the first one */
     struct link_hosts link;
     uint16_t second_port; /* 0: none */
     struct object_list slices;
@@ -49,11 +49,13 @@ static struct ip ip(const char *text)
 
 /* --- stand-in for the announcer --- */
 
-static struct ip router_of(void *arg, struct ip to)
+static struct ip router_of(void *arg, struct ip to, size_t index)
 {
     const struct fixture *f = arg;
 
-    return f->router.family == to.family ? f->router : (struct ip){0};
+    if (f->reflector.family == to.family && index-- == 0)
+        return f->reflector;
+    return f->router.family == to.family && index == 0 ? f->router : (struct ip){0};
 }
 
 /* Every host except oak is no node. */
@@ -443,6 +445,51 @@ static void asked_through_a_router(void **state)
     assert_non_null(strstr(told(f), FAR " lost: "));
 }
 
+static void add_router(struct fixture *f)
+{
+    f->router = ip(ROUTER);
+    f->hosts[ELM] = (struct fake_host){.mac = f->hosts[ELM].mac, .ips = {f->router}, .port = PORT};
+}
+
+static void add_reflector(struct fixture *f)
+{
+    f->reflector = f->hosts[OAK].ips[0] = ip("192.0.2.253");
+}
+
+static void a_new_peer_forwards_nothing(void **state)
+{
+    struct fixture *f = *state;
+
+    add_router(f);
+    put(f, FAR, NULL, true);
+    pass(f, 30000);
+    add_reflector(f);
+    pass(f, 90000);
+    assert_string_equal(views(f), FAR " accepted, 0 owners\n");
+    f->router = (struct ip){0}; /* its session is down for a while */
+    pass(f, 90000);
+    add_router(f);
+    pass(f, 90000);
+    assert_string_equal(views(f), FAR " accepted, 0 owners\n");
+    assert_string_equal(told(f), "");
+    f->hosts[ELM].port = 0;
+    pass(f, 120000);
+    assert_non_null(strstr(told(f), FAR " lost: "));
+    assert_string_equal(views(f), FAR " silent, 0 owners\n");
+}
+
+static void the_first_peer_forwards_nothing(void **state)
+{
+    struct fixture *f = *state;
+
+    add_router(f);
+    add_reflector(f);
+    put(f, FAR, NULL, true);
+    pass(f, 30000);
+    assert_string_equal(views(f), FAR " accepted, 0 owners\n");
+    assert_int_equal(f->changes, 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -458,6 +505,8 @@ int main(void)
         TEST(dropped_while_it_is_lost),
         TEST(the_process_ends_while_it_is_asked),
         TEST(asked_through_a_router),
+        TEST(a_new_peer_forwards_nothing),
+        TEST(the_first_peer_forwards_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
