@@ -862,7 +862,7 @@ def test_a_service_of_another_class(cluster):
     without_address(cluster, loadBalancerClass="example.org/other")
     result = cluster.ask("explain", "web")
     assert result.status == 1
-    assert "\nNext:  Install that load balancer, or create the Service again without loadBalancerClass." in result.out
+    assert "\nNext:  Install or check the load balancer of that class, or create the Service again without loadBalancerClass." in result.out
 
 
 CRASH_LOOP = {"name": "main", "state": {"waiting": {"reason": "CrashLoopBackOff"}}, "lastState": {"terminated": {"exitCode": 1}}}

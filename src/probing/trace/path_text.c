@@ -43,7 +43,10 @@ static const struct problem *dropped(const struct path_evidence *e, const struct
     if (s->probes[FATE_PASSED] > 0)
         return PROBLEM(a, NODE_DROPS_SOME, node);
     return PROBLEM(a, NODE_DROPS, node, ip_format(e->target.ip).s,
-                   is_v4 ? "" : " and incoming ICMPv6 (Neighbor Discovery)");
+                   is_v4 ? "" : " and incoming ICMPv6 (Neighbor Discovery)",
+                   e->target.keeps_source
+                       ? ". It also drops them if its healthCheckNodePort reports no local endpoint"
+                       : "");
 }
 
 /* diagnose/plan_hops.c replaces this argument with the name of a Pod. */

@@ -203,7 +203,7 @@ static void a_pod_explains_only_its_own_refusals(void **state)
     probes(FATE_ENDPOINT_REFUSED, FATE_PASSED, FATE_PASSED);
     expect(600, CAUSE_DEGRADED, "refused by endpoint 198.18.0.1:80. " PATH_UNREADY_ADVICE);
     probes(FATE_ENDPOINT_REFUSED, FATE_ENDPOINT_REFUSED, FATE_PASSED);
-    expect(600, CAUSE_DEGRADED, "198.18.0.2:80. Check the targetPort");
+    expect(600, CAUSE_DEGRADED, "198.18.0.2:80. Check that the application listens");
     probes(FATE_ENDPOINT_SILENT, FATE_PASSED, FATE_PASSED);
     expect(1, CAUSE_DEGRADED, "no reply from endpoint 198.18.0.1");
     probes(FATE_ENDPOINT_REFUSED, FATE_ENDPOINT_REFUSED, FATE_PASSED);
