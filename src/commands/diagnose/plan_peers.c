@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "diagnose/plan_peers.h"
 
-#include "model/problem_choice.h"
-
 #include <inttypes.h>
 
 static const char *comma(const struct text *t)
@@ -92,14 +90,50 @@ static bool has_any_session(const struct plan *p, const struct peer *peer)
     return false;
 }
 
+/* A further sentence with the IP that the router must know, or "". */
+static const char *source_of(const struct plan *p, const struct peer *peer, const char *node,
+                             struct arena *a)
+{
+    const int at = snapshot_node_index(p->cfg, node);
+    const struct resolved_peer *r = at >= 0 ? plan_peer_resolved(p, (size_t)at, peer) : NULL;
+    struct ip ip = r != NULL ? r->source : peer->source_address;
+
+    for (size_t i = 0; at >= 0 && ip.family == IP_NONE && i < p->world.nodes[at].address_count;
+         i++) {
+        const struct host_ip *own = &p->world.nodes[at].addresses[i];
+
+        if (prefix_contains(prefix_of(own->ip, own->len), peer->address))
+            ip = own->ip;
+    }
+    return ip.family != IP_NONE
+               ? arena_printf(a, ". Node %s should connect from %s", node, ip_format(ip).s)
+               : "";
+}
+
+/* The other nodes and the subnets tell more only if no BGP message has arrived. */
 const struct problem *plan_peer_down(const struct plan *p, const struct peer *peer,
                                      const struct session_down *s, struct string_list nodes,
                                      struct arena *a)
 {
     const struct problem *down = session_down_problem(s, nodes, a);
-    const enum problem_code code = has_any_session(p, peer)              ? PROBLEM_NEIGHBOR_UNKNOWN
-                                   : is_distant(p, peer, nodes.items[0]) ? PROBLEM_PEER_NOT_ADJACENT
-                                                                         : PROBLEM_SESSION_DOWN;
+    const enum session_end_kind kind = s->end.kind;
+    const bool may_be_unknown = kind == SESSION_END_REFUSED || kind == SESSION_END_NO_OPEN ||
+                                kind == SESSION_END_UNANSWERED;
+    const char *source = may_be_unknown ? source_of(p, peer, nodes.items[0], a) : "";
+    const char *args[] = {NULL,
+                          down->args[1],
+                          down->args[2],
+                          down->args[3],
+                          arena_printf(a, "%s%s", down->args[4], source),
+                          source};
+    enum problem_code code = PROBLEM_SESSION_DOWN;
 
-    return problem_choose(down, problem_with(problem_new(a, code, down->args), down->evidence, a));
+    if (kind == SESSION_END_SENT || kind == SESSION_END_RECEIVED)
+        return down;
+    if (may_be_unknown && has_any_session(p, peer))
+        code = PROBLEM_NEIGHBOR_UNKNOWN;
+    else if (kind != SESSION_END_REFUSED && kind != SESSION_END_LOST &&
+             is_distant(p, peer, nodes.items[0]))
+        code = PROBLEM_PEER_NOT_ADJACENT;
+    return problem_with(problem_new(a, code, args), down->evidence, a);
 }

@@ -51,6 +51,19 @@ bool earlier_report_blames_secret(const char *error, const char *peer)
 
 struct session_end earlier_report_session_end(const char *error)
 {
+    /* These reports do not say whether a connection that was closed had been established. */
+    static const struct {
+        const char *words;
+        enum session_end_kind kind;
+    } stages[] = {
+        {"connection refused", SESSION_END_REFUSED},
+        {"no answer to the connection attempt", SESSION_END_UNANSWERED},
+        {"no route to host", SESSION_END_UNREACHABLE},
+        {"network is unreachable", SESSION_END_UNREACHABLE},
+        {"connection reset by peer", SESSION_END_NO_OPEN},
+        {"the peer closed the connection", SESSION_END_NO_OPEN},
+        {"no OPEN within", SESSION_END_NO_OPEN},
+    };
     const char *number = after(error, "peer sent ");
     const char *inner = after(error, "peer sent 0x0609 (hard reset): 0x");
 
@@ -61,6 +74,10 @@ struct session_end earlier_report_session_end(const char *error)
         return (struct session_end){SESSION_END_SENT, 0x0202};
     if (after(error, "no message within the hold time") != NULL)
         return (struct session_end){SESSION_END_SENT, 0x0400};
+    for (size_t i = 0; i < ARRAY_SIZE(stages); i++) {
+        if (strcasestr(error, stages[i].words) != NULL)
+            return (struct session_end){.kind = stages[i].kind};
+    }
     return (struct session_end){0};
 }
 

@@ -12,8 +12,7 @@ enum {
     POLICY = 1 << 6,
     POD_NETWORK = 1 << 7,
     POD_PORT = 1 << 8,
-    SESSION = 1 << 9,
-    NEXT_HOP = 1 << 10, /* the router cannot resolve it, and replies with an ICMP error */
+    NEXT_HOP = 1 << 9, /* the router cannot resolve it, and replies with an ICMP error */
 
     IN_NODE = NODE | FIREWALL | PROXY | POLICY | POD_NETWORK,
     AFTER_LINK = IN_NODE | POD_PORT,
@@ -56,11 +55,6 @@ static const struct {
     [PROBLEM_ROUTED_ELSEWHERE] = {.blames = CLIENT},
     [PROBLEM_STALE_NEIGHBOR] = {.blames = CLIENT},
     [PROBLEM_NEVER_ARRIVES] = {.blames = ROUTER},
-
-    /* BGP sessions. */
-    [PROBLEM_SESSION_DOWN] = {.open = SESSION},
-    [PROBLEM_NEIGHBOR_UNKNOWN] = {.blames = SESSION},
-    [PROBLEM_PEER_NOT_ADJACENT] = {.blames = SESSION},
 
     /* What the objects suggest. */
     [PROBLEM_OTHER_INTERFACE] = {.blames = LINK},

@@ -8,6 +8,12 @@ enum session_end_kind {
     SESSION_END_OTHER,
     SESSION_END_SENT,     /* this node has sent a NOTIFICATION */
     SESSION_END_RECEIVED, /* the peer has sent one */
+    /* The stages at which the connection can fail without a NOTIFICATION. */
+    SESSION_END_UNREACHABLE, /* no route, no reply to ARP or NDP, or an ICMP error */
+    SESSION_END_UNANSWERED,  /* the SYN got no reply */
+    SESSION_END_REFUSED,     /* it got a reset */
+    SESSION_END_NO_OPEN,     /* the peer accepted the connection, but sent no OPEN */
+    SESSION_END_LOST,        /* the connection ended after the peer's OPEN */
 };
 
 struct session_end {

@@ -17,7 +17,14 @@ enum { OBJECTS_ROOM = 3 * STRINGS_ROOM }; /* for the facts of as many items as t
 enum { FORMAT = 2 };
 
 static const char *const end_kinds[] = {
-    [SESSION_END_SENT] = "sent", [SESSION_END_RECEIVED] = "received"};
+    [SESSION_END_SENT] = "sent",
+    [SESSION_END_RECEIVED] = "received",
+    [SESSION_END_UNREACHABLE] = "unreachable",
+    [SESSION_END_UNANSWERED] = "unanswered",
+    [SESSION_END_REFUSED] = "refused",
+    [SESSION_END_NO_OPEN] = "noOpen",
+    [SESSION_END_LOST] = "lost",
+};
 
 json_t *session_end_json(struct session_end end)
 {

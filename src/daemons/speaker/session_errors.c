@@ -11,7 +11,8 @@ enum { PROMPT_CHANGES = 8 }; /* in one outage; these are reported at once */
 #define FIRST_WAIT_NS (30 * NS_PER_SEC)
 
 struct outage {
-    char *reported, *latest;  /* owned */
+    char *reported, *latest; /* owned */
+    enum session_end_kind latest_kind;
     struct mono since;        /* when `latest` was first seen */
     unsigned changes;         /* of `reported` */
     int64_t wait_ns;          /* how long the next error must last */
@@ -33,6 +34,7 @@ static struct outage *outage_new(const char *peer, const char *error, struct ses
     memcpy(o->peer, peer, size);
     o->reported = xstrdup(error);
     o->latest = xstrdup(error);
+    o->latest_kind = end.kind;
     o->down = (struct session_down){o->peer, o->reported, end};
     return o;
 }
@@ -41,12 +43,14 @@ static struct outage *outage_new(const char *peer, const char *error, struct ses
 static bool outage_note(struct outage *o, const char *error, struct session_end end,
                         struct mono now)
 {
-    if (!str_eq(o->latest, error)) {
+    if (!str_eq(o->latest, error) || o->latest_kind != end.kind) {
+        o->latest_kind = end.kind;
         free(o->latest);
         o->latest = xstrdup(error);
         o->since = now;
     }
-    if (str_eq(o->reported, error) || mono_sub(now, o->since) < o->wait_ns)
+    if ((str_eq(o->reported, error) && o->down.end.kind == end.kind) ||
+        mono_sub(now, o->since) < o->wait_ns)
         return false;
     free(o->reported);
     o->reported = xstrdup(error);

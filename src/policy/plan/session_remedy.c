@@ -7,7 +7,9 @@
 #include <stddef.h>
 
 #define HOLD_TIMER "check the network path to the router for lost packets, and the router's load"
-#define NEIGHBOR "on the router, add the node as a neighbor, or extend its listen range"
+#define NEIGHBOR                                                                                   \
+    "if the node or the session has just restarted, wait for the router to accept it again. Otherwise, add the node as a neighbor if the router lacks it, or read the router's log"
+#define BFD "check that BFD packets (UDP port 3784, or 4784 for multihop) pass in both directions"
 #define RESET "wait for the session to return. If it does not, read the router's log"
 
 /* The code and subcode of a NOTIFICATION (RFC 4271 section 4.5, RFC 4486). */
@@ -33,26 +35,51 @@ static const struct {
     {0x0601, false,
      "on the router, raise the prefix limit of this neighbor, and clear the session. Or send fewer routes with aggregationLength"},
     {0x0602, false, "on the router, enable this neighbor again, because it was shut down there"},
-    {0x0603, false, NEIGHBOR},
+    {0x0603, false,
+     "on the router, add the node as a neighbor again, because it was removed there"},
     {0x0605, false, NEIGHBOR},
     {0x0604, false, RESET},
     {0x0606, false, RESET},
     {0x0607, false, RESET},
     {0x0608, false, "check the router's memory and its limits for sessions and routes"},
-    {0x060a, false,
-     "check that BFD packets (UDP port 3784, or 4784 for multihop) pass in both directions"},
+    {0x060a, false, BFD},
     {0x0800, true, HOLD_TIMER},
 };
 
-const char *session_remedy(struct session_end end)
+static const char *remedy_of_received(uint16_t code)
 {
-    if (end.kind == SESSION_END_SENT && end.code == 0x0202)
-        return "set peerASN of that BGPPeer to the router's AS number";
-    if (end.kind != SESSION_END_RECEIVED)
-        return end.kind == SESSION_END_SENT && end.code == 0x0400 ? HOLD_TIMER : NULL;
     for (size_t i = 0; i < ARRAY_SIZE(received); i++) {
-        if (received[i].code == (received[i].has_any_subcode ? end.code & 0xff00 : end.code))
+        if (received[i].code == (received[i].has_any_subcode ? code & 0xff00 : code))
             return received[i].remedy;
     }
     return "the router has ended the session, so read its log, and check its settings for this neighbor";
+}
+
+const char *session_remedy(struct session_end end)
+{
+    switch (end.kind) {
+    case SESSION_END_RECEIVED:
+        return remedy_of_received(end.code);
+    case SESSION_END_SENT:
+        if (end.code == 0x0202)
+            return "set peerASN of that BGPPeer to the router's AS number";
+        if (end.code == 0x0400 || end.code == 0x0800)
+            return HOLD_TIMER;
+        if (end.code == 0x060a)
+            return BFD;
+        break;
+    case SESSION_END_UNREACHABLE:
+        return "check peerAddress, that the router is up, the node's route to it, and firewalls that reject TCP port 179";
+    case SESSION_END_UNANSWERED:
+        return "check that the router is up, and that no firewall drops TCP port 179. Then compare the passwords, because a mismatch also gets no reply";
+    case SESSION_END_REFUSED:
+        return "check that a BGP daemon listens at peerAddress and peerPort, that it accepts the node's source IP, and that no firewall rejects the port";
+    case SESSION_END_NO_OPEN:
+        return NEIGHBOR;
+    case SESSION_END_LOST:
+        return RESET;
+    case SESSION_END_OTHER:
+        break;
+    }
+    return "if that lasts, read the logs of the speaker and the router, and compare the addresses, the password and the AS numbers";
 }

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What to do about the last error of a BGP session, if that error states a reason. */
+/* What to do about the last error of a BGP session. */
 #pragma once
 
 #include "model/session_end.h"
 
-/* NULL if the error has no reason. */
 const char *session_remedy(struct session_end end);

@@ -651,7 +651,7 @@ static struct bgp_peer_view view_of(const struct bgp_session *s)
         .last_received = s->last_received,
     };
 
-    if (v.last_error == bgp_fsm_last_error(s->fsm)) /* and not one of the session */
+    if (s->options.refused == NULL) /* the state machine also knows of a failed dial */
         v.last_end = bgp_fsm_last_end(s->fsm);
     if (!s->up)
         return v;

@@ -717,7 +717,7 @@ static void hold_expired(struct bgp_fsm *f, struct mono now, enum bgp_side c)
      * A busy BIRD would read a NOTIFICATION later, and then refuse us for a minute. */
     snprintf(why, sizeof(why), "no OPEN within %u s", hold_of(conn));
     bgp_fsm_expect_open(f, 2 * (int64_t)hold_of(conn));
-    bgp_fsm_set_error(f, c, BGP_WHY_OTHER, why);
+    bgp_fsm_set_silence(f, c, why);
     bgp_fsm_close(f, now, c, NULL);
     bgp_fsm_conn_ended(f, now, c, BGP_PHASE_OPEN_SENT, BGP_ENDED_BY_TCP);
 }
@@ -753,7 +753,7 @@ static void tick_conn(struct bgp_fsm *f, struct mono now, enum bgp_side c)
 static void tick_retry(struct bgp_fsm *f, struct mono now)
 {
     if (f->conns[BGP_SIDE_OUT].phase == BGP_PHASE_DIALING) {
-        bgp_fsm_set_error(f, BGP_SIDE_OUT, BGP_WHY_OTHER, "no answer to the connection attempt");
+        bgp_fsm_set_silence(f, BGP_SIDE_OUT, "no answer to the connection attempt");
         bgp_fsm_close(f, now, BGP_SIDE_OUT, NULL);
         note_absent_peer(f, now);
     }

@@ -19,9 +19,36 @@ static void set(struct bgp_fsm *f, enum bgp_side c, enum bgp_why why, struct ses
     text_add(&f->last_error, text);
 }
 
+static struct session_end stage_of(enum bgp_phase phase, int error)
+{
+    if (phase != BGP_PHASE_DIALING)
+        return (struct session_end){.kind = phase == BGP_PHASE_OPEN_SENT ? SESSION_END_NO_OPEN
+                                                                         : SESSION_END_LOST};
+    switch (error) {
+    case ECONNREFUSED:
+        return (struct session_end){.kind = SESSION_END_REFUSED};
+    case ECONNRESET: /* right after the handshake */
+    case EPIPE:
+        return (struct session_end){.kind = SESSION_END_NO_OPEN};
+    case ETIMEDOUT:
+        return (struct session_end){.kind = SESSION_END_UNANSWERED};
+    case EHOSTUNREACH:
+    case ENETUNREACH:
+    case EACCES: /* an ICMPv6 error of a firewall */
+        return (struct session_end){.kind = SESSION_END_UNREACHABLE};
+    default:
+        return (struct session_end){0};
+    }
+}
+
 void bgp_fsm_set_error(struct bgp_fsm *f, enum bgp_side c, enum bgp_why why, const char *text)
 {
     set(f, c, why, (struct session_end){0}, text);
+}
+
+void bgp_fsm_set_silence(struct bgp_fsm *f, enum bgp_side c, const char *text)
+{
+    set(f, c, BGP_WHY_OTHER, stage_of(f->conns[c].phase, ETIMEDOUT), text);
 }
 
 void bgp_fsm_set_notification(struct bgp_fsm *f, enum bgp_side c, enum bgp_why why,
@@ -70,5 +97,5 @@ void bgp_fsm_set_errno(struct bgp_fsm *f, enum bgp_side c, int error)
     else
         text_printf(&text, "error %d", error);
     text.chars[0] = (char)tolower((unsigned char)text.chars[0]);
-    bgp_fsm_set_error(f, c, why_of_errno(error), text_str(&text));
+    set(f, c, why_of_errno(error), stage_of(f->conns[c].phase, error), text_str(&text));
 }

@@ -144,3 +144,4 @@ void bgp_fsm_set_notification(struct bgp_fsm *f, enum bgp_side c, enum bgp_why w
 /* The same with a text, and with an errno; 0: the peer has closed the connection. */
 void bgp_fsm_set_error(struct bgp_fsm *f, enum bgp_side c, enum bgp_why why, const char *text);
 void bgp_fsm_set_errno(struct bgp_fsm *f, enum bgp_side c, int error);
+void bgp_fsm_set_silence(struct bgp_fsm *f, enum bgp_side c, const char *text); /* a timeout */

@@ -1,0 +1,37 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The advice of `status` and `explain` for a BGP session that is down."""
+import pytest
+
+from test_causes import IPS, cluster, printed, server, sessions_down  # noqa: F401 - fixtures
+
+# ruff: noqa: F811
+
+
+@pytest.mark.parametrize(("kind", "earlier", "step"), [
+    ("refused", "Connection refused", "Check that a BGP daemon listens"),
+    ("unanswered", "no answer to the connection attempt", "no firewall drops TCP port 179"),
+    ("unreachable", "connect: Network is unreachable", "the node's route to it"),
+    ("noOpen", "connection reset by peer", "add the node as a neighbor if the router lacks it"),
+    ("lost", None, "Wait for the session to return")])
+def test_the_advice_fits_the_stage_at_which_a_session_failed(cluster, kind, earlier, step):
+    """Speakers of earlier releases report only the text."""
+    def advice():
+        line = printed(cluster)[2]
+        assert step in line and "AS" not in line, line
+        return line
+
+    sessions_down(cluster, list(IPS), "192.0.2.254", earlier or "")
+    if earlier:
+        assert ("Node elm should connect from 192.0.2.1." in advice()) == (kind != "unreachable")
+    for name in IPS:
+        cluster.report(name, format=2, sessionsDown=[{"peer": "tor", "why": "TEXT", "end": {"kind": kind}}])
+    advice()
+
+
+@pytest.mark.parametrize(("why", "end", "is_suspected"), [("", None, False), ("TEXT", {"kind": "lost"}, False),
+                                                          ("TEXT", {"kind": "noOpen"}, True)])
+def test_a_node_that_has_restarted_is_not_declared_unknown_to_the_router(cluster, why, end, is_suspected):
+    sessions_down(cluster, ["fir"], "192.0.2.254", why)
+    cluster.report("fir", format=2, sessionsDown=[{"peer": "tor", "why": why, "end": end}])
+    line = printed(cluster)[2]
+    assert ("as a neighbor" in line) == line.startswith("Next:  If fir has just restarted, wait") == is_suspected
