@@ -609,6 +609,29 @@ static void check_services(struct cluster_status *s, const struct plan *p,
     }
 }
 
+/* A note, not a problem: another load balancer may be about to serve them. */
+static void note_unserved(struct cluster_status *s, const struct plan *p)
+{
+    const struct object_list all = store_list(p->store, OBJ_SERVICE);
+
+    for (size_t i = 0; i < all.count; i++) {
+        const struct object *o = all.items[i];
+        CLEANUP(plan_steps_done) struct plan_steps h = {0};
+
+        if (!str_eq(o->service.type, "LoadBalancer") || o->service.ingress_count > 0 ||
+            plan_find(p, o->meta.namespace, o->meta.name) >= 0)
+            continue;
+        plan_explain_verdict(&h, p, o);
+        note_add(s, arena_strdup(s->arena, h.verdict),
+                 arena_printf(
+                     s->arena,
+                     "%s: it has no address, and SteelLB does not serve its loadBalancerClass %s",
+                     h.evidence.service,
+                     o->service.load_balancer_class != NULL ? o->service.load_balancer_class
+                                                            : "(none)"));
+    }
+}
+
 /* A node that announces nothing now needs its gateway after a failover. */
 static void check_gateways(struct cluster_status *s, const struct plan *p)
 {
@@ -737,6 +760,7 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
         check_services(s, p, s->cause_count > before ? s->causes[before]->problem : NULL);
     else
         note_unanswered(s, p);
+    note_unserved(s, p);
     check_gateways(s, p);
     if (problem_of(s, "gossip") == NULL)
         check_owners(s, p);

@@ -75,6 +75,28 @@ const struct object *plan_node_without_speaker(const struct plan *p, const struc
     return NULL;
 }
 
+/* What is known about a node that has a Pod of a Local Service, and whose speaker is not alive. */
+static const struct problem *trouble_of_pod_node(const struct plan *p,
+                                                 const struct decide_service *s, struct arena *a)
+{
+    for (size_t i = 0; decide_is_local(s) && i < s->slices.count; i++) {
+        for (size_t k = 0; k < s->slices.items[i]->slice.endpoint_count; k++) {
+            const struct endpoint *e = &s->slices.items[i]->slice.endpoints[k];
+            const int at = snapshot_node_index(p->cfg, e->node);
+            const struct object *pod = node_reports_pod(&p->reports, e->node);
+            const struct problem *trouble;
+
+            if (at < 0 || !endpoint_counts(e) || p->world.nodes[at].liveness == NODE_ALIVE)
+                continue;
+            trouble = own_pods_trouble(p, e->node, a);
+            return trouble == NULL && pod != NULL && pod->pod.ready == TRI_FALSE
+                       ? PROBLEM(a, SPEAKER_NOT_READY, e->node, pod->meta.namespace, pod->meta.name)
+                       : trouble;
+        }
+    }
+    return NULL;
+}
+
 /* Every DaemonSet tolerates the taints that Kubernetes sets. */
 static const struct problem *without_speaker(const struct plan *p, const struct object *node,
                                              struct arena *a)
@@ -127,6 +149,13 @@ const struct problem *plan_why_unannounced(const struct view *v, struct arena *a
         return PROBLEM(a, ENDPOINT_WITHOUT_NODE, slice->meta.name);
     if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE && node != NULL)
         return problem_with(without_speaker(v->plan, node, a), p->cause, a);
+    if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE &&
+        (closer = trouble_of_pod_node(v->plan, v->decided, a)) != NULL)
+        return problem_with(
+            PROBLEM(a, NO_ELIGIBLE_NODE,
+                    arena_printf(a, "its Pod's node has no live speaker. %s", closer->cause),
+                    closer->next),
+            p->cause, a);
     if (p != NULL && p->code == PROBLEM_NO_ADVERTISEMENT &&
         (closer = stray_advertisement(v, a)) == NULL &&
         (closer = unknown_pool(v, OBJ_L2_ADVERTISEMENT, a)) == NULL)

@@ -539,12 +539,19 @@ static enum decide_step furthest(const struct step_counts *n)
     return STEP_OK;
 }
 
+static const struct problem *not_eligible(const struct text *why, enum decide_step l,
+                                          struct arena *a)
+{
+    struct problem *p = PROBLEM(a, NO_ELIGIBLE_NODE, text_str(why), decide_step_advice(l));
+
+    p->text = arena_printf(a, "%s; %s", text_str(why), decide_step_advice(l));
+    return p;
+}
+
 /* "2 nodes without a live speaker, 1 not selected by nodeSelectors; …" */
 static const struct problem *counted(const struct step_counts *n, struct arena *a)
 {
-    const char *advice = decide_step_advice(furthest(n));
     CLEANUP(text_done) struct text t = {0};
-    struct problem *p;
 
     for (enum decide_step l = STEP_NO_SPEAKER; l <= STEP_NO_ENDPOINT; l++) {
         if (n->of[l] > 0)
@@ -554,14 +561,41 @@ static const struct problem *counted(const struct step_counts *n, struct arena *
                                         : "nodes ",
                         decide_step_counted(l));
     }
-    if (n->of[STEP_NO_SPEAKER] > 0 && furthest(n) == STEP_NO_LOCAL_ENDPOINT)
-        advice = arena_printf(
-            a,
-            "if the Pods are on a node without a live speaker, see whether it runs, and whether the port of gossip is open; else %s",
-            advice);
-    p = PROBLEM(a, NO_ELIGIBLE_NODE, text_str(&t), advice);
-    p->text = arena_printf(a, "%s; %s", text_str(&t), advice);
-    return p;
+    return not_eligible(&t, furthest(n), a);
+}
+
+enum { POD_NODES_NAMED = 3 };
+
+/* With externalTrafficPolicy Local, only the nodes of the Pods matter. `steps` has each node's
+ * reason, or STEP_OK if that is not known. `advs` names the advertisements. */
+static const struct problem *ruled_out(const struct decide_world *w, const struct decide_service *s,
+                                       const enum decide_step *steps, const char *advs,
+                                       struct arena *a)
+{
+    CLEANUP(text_done) struct text t = {0};
+    enum decide_step first = STEP_OK;
+    struct endpoint_sum sum;
+    size_t count = 0;
+
+    decide_endpoints(&sum, w, s, ENDPOINT_ANY, a);
+    for (size_t i = 0; decide_is_local(s) && i < w->cfg->nodes.count; i++) {
+        if (!bitset_has(&sum.nodes, i) || steps[i] == STEP_OK ||
+            steps[i] >= STEP_NO_LOCAL_ENDPOINT || count++ >= POD_NODES_NAMED)
+            continue;
+        first = count == 1 ? steps[i] : first;
+        text_printf(&t, "%s node %s, which %s",
+                    count == 1 ? "it has externalTrafficPolicy Local, and a Pod runs on"
+                               : ". Another runs on",
+                    node_name(w, i), step_words[steps[i]].one);
+        if (steps[i] == STEP_NOT_SELECTED)
+            text_printf(&t, " of %s", advs);
+        if (steps[i] == STEP_NO_SPEAKER && w->nodes[i].liveness_detail != NULL)
+            text_printf(&t, " (%s)", w->nodes[i].liveness_detail);
+    }
+    if (count > POD_NODES_NAMED)
+        text_printf(&t, ". The %zu other nodes of its Pods are ruled out, too",
+                    count - POD_NODES_NAMED);
+    return count > 0 ? not_eligible(&t, first, a) : NULL;
 }
 
 static const struct problem *labels_differ(const char *kind, const struct text *names,
@@ -635,8 +669,17 @@ static const struct problem *l2_step(const struct decide_world *w, const struct 
     }
     if (find_reason(v, L2_SHARED_SELECTORS) != NULL)
         return l2_shared(s, a);
-    if (!v->awaits_interface)
-        return counted(&n, a);
+    if (!v->awaits_interface) {
+        enum decide_step *steps = arena_calloc(a, w->cfg->nodes.count, sizeof(*steps));
+        const struct problem *p;
+
+        for (size_t i = 0; i < v->candidate_count; i++)
+            steps[v->candidates[i].node] = decide_l2_step(v->candidates[i].reason);
+        text_add(&t, "L2Advertisement ");
+        decide_add_l2_names(&t, v->advs, v->adv_count);
+        p = ruled_out(w, s, steps, text_str(&t), a);
+        return p != NULL ? p : counted(&n, a);
+    }
     decide_add_wanted_interfaces(&t, s, v->candidates[0].node);
     add_present_interfaces(&t, w);
     return PROBLEM(a, NO_INTERFACE, text_str(&t), decide_step_advice(STEP_NO_INTERFACE));
@@ -747,8 +790,17 @@ static const struct problem *bgp_step(const struct decide_world *w, const struct
     }
     if (n.of[STEP_OK] > 0)
         return peer_step(w, s, v, a);
-    if (conflict == NULL)
-        return counted(&n, a);
+    if (conflict == NULL) {
+        enum decide_step *steps = arena_calloc(a, w->cfg->nodes.count, sizeof(*steps));
+        const struct problem *p;
+
+        for (size_t i = 0; i < w->cfg->nodes.count; i++)
+            steps[i] = decide_bgp_step(v->nodes[i].reason);
+        text_add(&t, "BGPAdvertisement ");
+        decide_add_bgp_names(&t, advs, count);
+        p = ruled_out(w, s, steps, text_str(&t), a);
+        return p != NULL ? p : counted(&n, a);
+    }
     decide_add_conflict(&t, conflict);
     return PROBLEM(a, CONFLICTING_ADVERTISEMENTS, text_str(&t), decide_step_advice(STEP_CONFLICT));
 }

@@ -88,9 +88,8 @@ static const struct chain_row chains[] = {
      "",
      {{.liveness = NODE_NO_SPEAKER, .liveness_detail = "no speaker Pod runs there"}, {0}, {0}},
      {.labels = "app=web", .policy = "Local", .endpoints = "c/r"},
-     {"1 node without a live speaker, 1 not selected by nodeSelectors, "
-      "1 without a ready or serving endpoint (externalTrafficPolicy: Local)",
-      "the port of gossip is open; else run a Pod of the Service on"}},
+     {"a Pod runs on node c, which is not selected by nodeSelectors of L2Advertisement l2-0",
+      "widen nodeSelectors"}},
     {"all excluded",
      "all",
      "",
