@@ -35,6 +35,8 @@ find_programs()
 # less often saves a fifth of each start, and costs an API server 130 MB.
 os.environ.setdefault("PEER_GOMAXPROCS", "1")
 os.environ.setdefault("PEER_GOGC", "400")
+# Commands that inherit this environment run outside the tests' network namespaces. They must not connect to a made-up Service IP.
+os.environ["STEELLB_NO_CONNECT"] = "true"
 
 from lab import sanitizers, tiers  # noqa: E402
 

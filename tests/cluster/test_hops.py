@@ -76,7 +76,7 @@ CASES = {
     # If the node limits its ICMP errors just then, the verdict is that of a firewall that drops the packets.
     "firewall-rejects": Case("broken", ["the firewall of {owner}"], "{owner} passes tcp dport {port} reject with icmpx admin-prohibited"),
     "firewall-drops": Case("broken", ["it can connect to the Service itself"], "{owner} passes tcp dport {port} drop"),
-    "proxy-without-rules": Case("broken", ["so its kube-proxy has no rules"],
+    "proxy-without-rules": Case("broken", ["but not to the Service IP", "Check that kube-proxy"],
                                 "{owner} arrives ip daddr {ip} notrack; add chain inet t raw {{ type filter hook output priority -300; }}; "
                                 "add rule inet t raw ip daddr {ip} notrack"),
 }
@@ -282,7 +282,7 @@ ALONE = {
     "outside": ("198.18.77.1", "", {}, "broken", "is outside the nodes' subnet 203.0.113.0/24"),
     "filtered": ("198.18.0.2", "drop", {}, "broken", "is not reachable at 198.18.0.2"),
     "excluded": ("198.18.0.4", "", {"loadBalancerSourceRanges": ["198.51.100.0/24"]}, "untested", "IP 198.18.1.2 is not in loadBalancer"),
-    "blocked": ("198.18.0.5", "ip saddr 198.18.1.2 drop", {}, "untested", "no node saw a packet of this machine"),
+    "blocked": ("198.18.0.5", "ip saddr 198.18.1.2 drop", {}, "untested", "no announcing node saw a packet of this machine"),
     "docker": ("203.0.113.253", "", {}, "broken", "to its interface docker7, but it reaches node elm through eth0"),
     "one-way": ("198.18.0.3", "ip saddr 198.18.1.2 tcp flags & syn == 0 drop", {}, "broken", "the routing is asymmetric"),
 }

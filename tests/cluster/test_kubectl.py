@@ -151,8 +151,8 @@ def viewer(running):
 # --- explain ---
 
 def without_the_wire(text):
-    """Removes the line about the probe, which needs an extra permission and a running container."""
-    return re.sub(r"^  unknown +- +probe .*\n", "", text, flags=re.MULTILINE)
+    """Removes the lines about the probe and the hop test, which need an extra permission and a running container."""
+    return re.sub(r"^  unknown +- +(probe|hop) .*\n", "", text, flags=re.MULTILINE)
 
 
 def test_explain(running, viewer):

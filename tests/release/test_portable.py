@@ -217,7 +217,8 @@ def test_plugin_on_a_cluster(release, portable, tmp_path):
         plane.admin.set_status(service("web"), {"loadBalancer": {"ingress": [{"ip": "198.18.0.5"}]}})
 
         def ask(name, *words):
-            return run(tmp_path / name / "kubectl-steellb", *words, "--kubeconfig", plane.kubeconfig("admin"))
+            return run(tmp_path / name / "kubectl-steellb", *words, "--kubeconfig", plane.kubeconfig("admin"),
+                       env={**ENV, "STEELLB_NO_CONNECT": "true"})
         for words in (["status"], ["plan"], ["check"], ["explain", "web"], ["rebalance"], ["reserve"]):
             result = ask("portable", *words)
             assert result[0] in (0, 1) and result[1] and result == ask("linux", *words), words

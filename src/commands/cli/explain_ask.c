@@ -470,9 +470,8 @@ static void probe_part(struct probing *p, size_t service)
             p->sources.not_probed =
                 arena_printf(p->arena, "No probe could be started there: %s", err_text(&err));
         note_unused(p);
-        if ((err.code == 0 || err.code == -ENETUNREACH || err.code == -EIO) &&
-            p->hop_tests++ < HOP_TESTS_MAX)
-            explain_hops(p->steps, p->plan, service, p->access, &p->unused, result);
+        if (p->hop_tests++ < HOP_TESTS_MAX)
+            explain_hops(p->steps, p->plan, service, p->access, &p->unused, result, &err);
         p->sources.probed_count += result->finding.cause != CAUSE_NOT_PROBED;
     }
 }

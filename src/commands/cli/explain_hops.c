@@ -16,6 +16,7 @@
 #include "plan/plan_setup.h"
 #include "probe/probe_fsm.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
 enum { POD_PORTS_MAX = 16 };
@@ -29,6 +30,7 @@ struct testing {
     struct arena *arena;
     struct tcp_attempt targets[DECIDE_PORTS_MAX]; /* the Service IP with the ports to test */
     size_t target_count;
+    struct err *exec_error; /* of the last `kubectl exec` that failed */
 };
 
 /* --- `steellb probe` in the Pod of a speaker --- */
@@ -49,20 +51,20 @@ static bool begin_probe(struct pod_exec *ret, const struct testing *t, const cha
 }
 
 /* NULL after an error, as from a speaker of an earlier release. */
-static json_t *end_probe(struct pod_exec *run)
+static json_t *end_probe(const struct testing *t, struct pod_exec *run)
 {
-    CLEANUP(err_done) struct err err = {0};
     CLEANUP(text_done) struct text output = {0};
 
-    return pod_exec_end(run, &output, &err) < 0 ? NULL
-                                                : json_loadb(output.chars, output.len, 0, NULL);
+    return pod_exec_end(run, &output, t->exec_error) < 0
+               ? NULL
+               : json_loadb(output.chars, output.len, 0, NULL);
 }
 
 /* --- through the Service IP --- */
 
 static bool end_hops(struct finding *ret, const struct testing *t, struct pod_exec *run)
 {
-    json_t *reply = end_probe(run);
+    json_t *reply = end_probe(t, run);
     bool is_valid = finding_decode(ret, reply, t->arena);
 
     json_decref(reply);
@@ -117,6 +119,11 @@ static bool test_hops(struct finding *ret, struct testing *t, const char *const 
 
 /* --- from this machine --- */
 
+static bool may_connect(void)
+{
+    return str_empty(getenv("STEELLB_NO_CONNECT"));
+}
+
 /* The proxy of a node takes the connections of the node and its Pods before they reach a link. */
 static bool is_in_cluster(const struct testing *t, struct ip source)
 {
@@ -159,6 +166,16 @@ static struct ip address_beside(const struct decide_node *n, struct ip ip)
     return (struct ip){0};
 }
 
+/* The node's InternalIP, preferably of that family, or else any of its addresses; or IP_NONE. */
+static struct ip address_of(const struct decide_node *n, enum ip_family family)
+{
+    const bool is_v6 =
+        n->internal_v6.family != IP_NONE && (family == IP_V6 || n->internal_v4.family == IP_NONE);
+    const struct ip internal = is_v6 ? n->internal_v6 : n->internal_v4;
+
+    return internal.family == IP_NONE && n->address_count > 0 ? n->addresses[0].ip : internal;
+}
+
 /* NULL unless this machine sends the packets for the IP to an interface that leads to no node. The
  * default route may rightly do so for an IP outside the nodes' subnets. */
 static const struct problem *routed_elsewhere(const struct testing *t, struct ip ip)
@@ -173,9 +190,7 @@ static const struct problem *routed_elsewhere(const struct testing *t, struct ip
         const char *right;
 
         if (node.family == IP_NONE && !is_default)
-            node = n->internal_v4.family != IP_NONE ? n->internal_v4 : n->internal_v6;
-        if (node.family == IP_NONE && !is_default && n->address_count > 0)
-            node = n->addresses[0].ip;
+            node = address_of(n, IP_V4);
         right = node.family != IP_NONE ? own_interface_to(node, t->arena) : NULL;
         if (str_eq(right, used))
             return NULL;
@@ -184,6 +199,29 @@ static const struct problem *routed_elsewhere(const struct testing *t, struct ip
                         t->plan->cfg->nodes.items[i], right);
     }
     return p;
+}
+
+/* A node that does not announce the IP, or any host that an ICMP redirect has named. In IPv6, a
+ * redirect names a link-local address, which does not identify a node. */
+static const struct problem *wrong_next_hop(const struct testing *t, size_t service, struct ip ip)
+{
+    const struct ip via = own_gateway_to(ip, false), configured = own_gateway_to(ip, true);
+    const int at = via.family != IP_NONE ? decide_address_owner(&t->plan->world, via) : -1;
+    const char *node = at >= 0 ? t->plan->cfg->nodes.items[at] : NULL;
+    const struct string_list routing =
+        plan_reporters(t->plan, service, OBJ_SERVICE_BGP_STATUS, t->arena);
+    const char *to = node != NULL
+                         ? arena_printf(t->arena, "node %s (%s), which does not announce it", node,
+                                        ip_format(via).s)
+                         : arena_strdup(t->arena, ip_format(via).s);
+
+    if (via.family == IP_NONE || ip_eq(via, ip) ||
+        (node != NULL &&
+         (string_list_has(&routing, node) || str_eq(node, plan_owner(t->plan, service)))))
+        return NULL;
+    if (configured.family != IP_NONE && !ip_eq(via, configured))
+        return PROBLEM(t->arena, REDIRECTED, ip_format(ip).s, to, ip.family == IP_V4 ? "-4" : "-6");
+    return node != NULL ? PROBLEM(t->arena, ROUTED_TO_OTHER_NODE, ip_format(ip).s, to) : NULL;
 }
 
 static void note_failure(const struct testing *t, size_t service, const struct own_connection *own,
@@ -201,6 +239,7 @@ static void note_failure(const struct testing *t, size_t service, const struct o
                                      arena_printf(t->arena, "%u", own->port), own->error)
                            : PROBLEM(t->arena, CLIENT_EXCLUDED, ip_format(own->source).s);
     e->not_from_here = problem_choose(e->not_from_here, routed_elsewhere(t, own->ip));
+    e->not_from_here = problem_choose(e->not_from_here, wrong_next_hop(t, service, own->ip));
     e->unreached_ip = own->ip;
     e->is_refused_here = own->is_refused;
     e->is_near = decide_subnet_at(&t->plan->world, host).len > 0;
@@ -269,7 +308,9 @@ static void note_arrival(const struct testing *t, size_t service, const struct o
     e->not_from_here =
         problem_choose(e->not_from_here, problem_with(never_arrives(t, service, own),
                                                       e->not_from_here->cause, t->arena));
-    if (e->not_from_here->code == PROBLEM_ROUTED_ELSEWHERE)
+    if (e->not_from_here->code == PROBLEM_ROUTED_ELSEWHERE ||
+        e->not_from_here->code == PROBLEM_REDIRECTED ||
+        e->not_from_here->code == PROBLEM_ROUTED_TO_OTHER_NODE)
         e->own_cause = e->not_from_here;
 }
 
@@ -331,7 +372,7 @@ static struct pod_results connect_to_pods(const struct testing *t, const char *n
         targets[i] = (struct tcp_attempt){.ip = ports[i].ip, .port = ports[i].port};
     if (!begin_probe(&run, t, node, "--connect", targets, count))
         return r;
-    reply = end_probe(&run);
+    reply = end_probe(t, &run);
     for (size_t i = 0; json_array_size(reply) == count && i < count; i++) {
         const json_t *item = json_array_get(reply, i);
         const char *result = json_member_text(item, "result");
@@ -446,9 +487,54 @@ static void test_pods(const struct testing *t, const char *node, struct finding 
     }
 }
 
+/* --- the proxy --- */
+
+/* As for kube-proxy's health check, only ready endpoints count. */
+static bool has_ready_pod(const struct testing *t, const char *node, enum ip_family family)
+{
+    const struct endpoint_list pods =
+        endpoint_pods(t->service->slices, family, endpoint_is_ready, t->arena);
+
+    for (size_t i = 0; i < pods.count; i++) {
+        if (str_eq(pods.items[i]->node, node))
+            return true;
+    }
+    return false;
+}
+
+/* With externalTrafficPolicy Local, the proxy drops clients unless it knows a Pod on its node.
+ * Returns the problem if that remains possible, because its health check gives no result. */
+static const struct problem *ask_proxy(const struct testing *t, const char *node,
+                                       enum ip_family family)
+{
+    const uint16_t port = (uint16_t)t->service->service->service.health_check_node_port;
+    const int at = node != NULL ? snapshot_node_index(t->plan->cfg, node) : -1;
+    const struct ip ip = at >= 0 ? address_of(&t->plan->world.nodes[at], family) : (struct ip){0};
+    const struct problem **defect = &t->steps->evidence.partial_defect;
+    CLEANUP(json_decrefp) json_t *reply = NULL;
+    const json_t *count;
+
+    if (port == 0 || ip.family == IP_NONE || !has_ready_pod(t, node, family))
+        return NULL;
+    reply = may_connect() ? own_health_check(ip, port) : NULL;
+    count = json_object_get(reply, "localEndpoints");
+    if (!json_is_integer(count))
+        return PROBLEM(t->arena, LOCAL_NOT_FORWARDED, node,
+                       arena_printf(t->arena, "http://%s:%u/healthz", ip_format_host(ip).s, port));
+    plan_step_add(t->steps, "proxy", json_integer_value(count) > 0 ? MARK_OK : MARK_BROKEN,
+                  "the health check on %s reports localEndpoints: %" JSON_INTEGER_FORMAT, node,
+                  json_integer_value(count));
+    if (*defect == NULL && json_is_false(json_object_get(reply, "serviceProxyHealthy")))
+        *defect = PROBLEM(t->arena, PROXY_UNHEALTHY, node);
+    else if (*defect == NULL && json_integer_value(count) == 0)
+        *defect = PROBLEM(t->arena, PROXY_SEES_NO_POD, node);
+    return NULL;
+}
+
 /* A node's own connections use the rules of its proxy, but are not forwarded. So they tell a proxy
- * without rules from a firewall. They may go to any Pod, whatever the traffic policy is. */
-static void test_proxy(const struct testing *t, struct finding *f)
+ * without rules from a firewall. They may go to any Pod, whatever the traffic policy is, so they
+ * cannot refute `doubt`, which is from ask_proxy. */
+static void test_proxy(const struct testing *t, struct finding *f, const struct problem *doubt)
 {
     const struct problem *seen = f->problem;
     struct pod_port ports[POD_PORTS_MAX];
@@ -468,7 +554,8 @@ static void test_proxy(const struct testing *t, struct finding *f)
     if (count > 0 && r.failed == &ports[count])
         f->problem = PROBLEM(t->arena, PROXY_WITHOUT_RULES, seen->args[1]);
     else if (r.tried > 0 && r.failed == NULL)
-        f->problem = problem_choose(seen, PROBLEM(t->arena, FORWARDING_BLOCKED, seen->args[1]));
+        f->problem = problem_choose(
+            seen, doubt != NULL ? doubt : PROBLEM(t->arena, FORWARDING_BLOCKED, seen->args[1]));
 }
 
 /* --- all of them --- */
@@ -522,29 +609,75 @@ static const char *announcer_of(const struct testing *t, size_t service, const s
     return found;
 }
 
+static bool may_fail(const struct testing *t, const struct finding *f)
+{
+    return cause_outcome(f->cause) == OUTCOME_FAILS || f->cause == CAUSE_NEVER_ANSWERED ||
+           t->steps->evidence.not_from_here != NULL;
+}
+
+/* The tests that need no speaker. `probe` is CAUSE_NOT_PROBED unless that has run. */
+static void test_alone(const struct testing *t, size_t service, const struct finding *probe,
+                       const char *why)
+{
+    const bool has_probe = probe->cause != CAUSE_NOT_PROBED;
+    const struct finding f =
+        has_probe ? *probe
+                  : node_reports_find(&t->plan->reports,
+                                      plan_service_key(t->plan, service, t->arena), probe->ip)
+                        .finding;
+    CLEANUP(text_done) struct text line = {0};
+    struct own_connection own;
+
+    if (t->target_count == 0 || !may_connect())
+        return;
+    text_printf(
+        &line,
+        "The %s and the connections to the Pods did not run, because `kubectl exec` failed: ",
+        has_probe ? "hop test" : "probes from a node, the hop test");
+    text_add_one_line(&line, why);
+    t->steps->skipped = arena_strdup(t->arena, text_str(&line));
+    plan_step_add(t->steps, "hop", MARK_UNKNOWN, "%s", t->steps->skipped);
+    own = own_connection_try(t->targets, t->target_count);
+    (void)note_own(t, service, &own, &f); /* no capture is possible */
+    refute_doubts(t, &own, &(struct finding){0});
+    if (own.result != OWN_NOT_SENT && may_fail(t, &f))
+        (void)ask_proxy(t, announcer_of(t, service, &f),
+                        probe->ip.family); /* it excludes nothing */
+}
+
 void explain_hops(struct plan_steps *h, const struct plan *plan, size_t service,
                   const struct cluster_access *access, const struct port_list *unused,
-                  struct witnessed *result)
+                  struct witnessed *result, const struct err *probe_error)
 {
+    CLEANUP(err_done) struct err exec_error = {0};
     struct testing t = {.steps = h,
                         .plan = plan,
                         .service = &plan->services[service],
                         .access = access,
-                        .arena = h->arena};
+                        .arena = h->arena,
+                        .exec_error = &exec_error};
     struct finding *f = &result->finding, hops;
     const char *nodes[2] = {result->node != NULL ? result->node : announcer_of(&t, service, f)};
-    struct own_connection own;
-    bool is_worth_a_capture;
+    const int code = probe_error->code;
+    struct own_connection own = {0};
+    bool is_worth_a_capture = false;
 
     if (!decide_is_monitored(&t.service->service->meta, t.service->pool) ||
         cause_is_conflict(f->cause) || f->cause == CAUSE_UNRESOLVED)
         return;
     choose_ports(&t, f, unused);
     nodes[1] = second_prober(&t, service, nodes[0]);
-    if (!test_hops(&hops, &t, nodes, NULL))
+    if ((code != 0 && code != -ENETUNREACH && code != -EIO) || !test_hops(&hops, &t, nodes, NULL)) {
+        test_alone(&t, service, f,
+                   exec_error.code != 0 ? err_text(&exec_error)
+                   : code != 0          ? err_text(probe_error)
+                                        : "no speaker gave a result");
         return;
-    own = own_connection_try(t.targets, t.target_count);
-    is_worth_a_capture = note_own(&t, service, &own, &hops);
+    }
+    if (may_connect()) {
+        own = own_connection_try(t.targets, t.target_count);
+        is_worth_a_capture = note_own(&t, service, &own, &hops);
+    }
     refute_doubts(&t, &own, &hops);
     if (own.result == OWN_SERVED || !is_worth_a_capture)
         note_clients(&t, &hops); /* before this machine adds its connections */
@@ -553,5 +686,6 @@ void explain_hops(struct plan_steps *h, const struct plan *plan, size_t service,
     *f = finding_merge(f, &hops, t.arena);
     result->node = nodes[0];
     test_pods(&t, announcer_of(&t, service, f), f);
-    test_proxy(&t, f);
+    test_proxy(&t, f,
+               may_fail(&t, f) ? ask_proxy(&t, announcer_of(&t, service, f), f->ip.family) : NULL);
 }

@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include "base/err.h"
 #include "cli/cluster_access.h"
 #include "decide/decide_asker.h"
 #include "diagnose/plan_steps.h"
@@ -14,7 +15,9 @@ struct port_list {
     size_t count;
 };
 
-/* Refines `result`, which is that of a single probe. Its node is NULL if no node could probe. */
+/* Refines `result`, which is that of a single probe. Its node is NULL if no node could probe.
+ * `probe_error` is not set if that probe ran. If the speakers cannot be asked, this machine still
+ * connects. */
 void explain_hops(struct plan_steps *h, const struct plan *plan, size_t service,
                   const struct cluster_access *access, const struct port_list *unused,
-                  struct witnessed *result);
+                  struct witnessed *result, const struct err *probe_error);

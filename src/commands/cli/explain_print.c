@@ -69,6 +69,8 @@ static void print_verdict(const struct term *t, const struct plan_steps *h, bool
     for (size_t i = 0; i < h->notes.count; i++)
         term_print(t, TERM_PLAIN, "Note:  %s%s\n", h->notes.items[i],
                    strchr(h->notes.items[i], '\0')[-1] == '?' ? "" : ".");
+    if (h->skipped != NULL && !is_verbose) /* it is also a step */
+        term_print(t, TERM_PLAIN, "Note:  %s.\n", h->skipped);
     if (*h->releases != '\0' && is_verbose)
         term_print(t, TERM_NOTICE, "Note:  %s\n", h->releases);
     else if (*h->releases != '\0' && h->announced && h->evidence.lacks_serving)

@@ -22,6 +22,8 @@ enum {
     /* A server may log each connection. */
     SERVED_PAUSE_MS = 400,
     SERVED_ROUNDS = 10,
+    HEALTH_REPLY_MAX = 2048,
+    HEALTH_READS = 4,
 };
 
 /* One of the two options fits the socket. The connection also works without them. */
@@ -105,18 +107,58 @@ void own_connection_repeat(const struct own_connection *c, int fd)
         fd_closep(&open[i]);
 }
 
+/* With HTTP/1.0, the body is not chunked, and ends with the connection. */
+json_t *own_health_check(struct ip node, uint16_t port)
+{
+    static const char request[] = "GET /healthz HTTP/1.0\r\n\r\n";
+    CLEANUP(fd_closep)
+    int fd = tcp_connect_begin(&(struct tcp_attempt){.ip = node, .port = port}, NULL);
+    struct pollfd p = {.fd = fd, .events = POLLOUT};
+    char reply[HEALTH_REPLY_MAX + 1] = "";
+    const char *body;
+    ssize_t n = 1;
+
+    if (fd < 0 || poll(&p, 1, TIMEOUT_MS) <= 0 || p.revents != POLLOUT ||
+        send(fd, request, strlen(request), 0) < 0)
+        return NULL;
+    p.events = POLLIN;
+    for (size_t i = 0, len = 0; i < HEALTH_READS && n > 0 && poll(&p, 1, TIMEOUT_MS) > 0; i++) {
+        n = recv(fd, reply + len, HEALTH_REPLY_MAX - len, 0);
+        len += n > 0 ? (size_t)n : 0;
+    }
+    body = strstr(reply, "\r\n\r\n");
+    return body != NULL ? json_loads(body, 0, NULL) : NULL;
+}
+
+/* Returns the family. */
+static int to_bytes(uint8_t ret[sizeof(struct in6_addr)], struct ip ip)
+{
+    if (ip.family == IP_V4)
+        memcpy(ret, &(uint32_t){htonl(ip_to_v4(ip))}, sizeof(uint32_t));
+    else
+        ip_to_v6(ip, ret);
+    return ip.family == IP_V4 ? AF_INET : AF_INET6;
+}
+
+struct ip own_gateway_to(struct ip ip, bool is_configured)
+{
+    uint8_t bytes[sizeof(struct in6_addr)];
+    union {
+        struct in_addr v4;
+        struct in6_addr v6;
+    } via;
+
+    if (!system_route_gateway(&via, to_bytes(bytes, ip), bytes, is_configured))
+        return (struct ip){0};
+    return ip.family == IP_V4 ? ip_v4(ntohl(via.v4.s_addr)) : ip_v6(via.v6.s6_addr);
+}
+
 const char *own_interface_to(struct ip ip, struct arena *a)
 {
     uint8_t bytes[sizeof(struct in6_addr)];
     char name[SYSTEM_INTERFACE_SIZE];
-    bool is_routed;
 
-    if (ip.family == IP_V4)
-        memcpy(bytes, &(uint32_t){htonl(ip_to_v4(ip))}, sizeof(uint32_t));
-    else
-        ip_to_v6(ip, bytes);
-    is_routed = system_route_interface(name, ip.family == IP_V4 ? AF_INET : AF_INET6, bytes);
-    return is_routed ? arena_strdup(a, name) : NULL;
+    return system_route_interface(name, to_bytes(bytes, ip), bytes) ? arena_strdup(a, name) : NULL;
 }
 
 /* No network has a route of its own to these reserved addresses (RFC 1112, RFC 9637). */

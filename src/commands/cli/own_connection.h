@@ -2,6 +2,8 @@
 /* Connects to a Service from this machine, as a client would, but sends no data. */
 #pragma once
 
+#include <jansson.h>
+
 #include "base/mem.h"
 #include "cli/tcp_connect.h"
 
@@ -26,6 +28,11 @@ struct own_connection own_connection_try(const struct tcp_attempt *targets, size
 /* Opens more such connections for some seconds, or until `fd` is readable. */
 void own_connection_repeat(const struct own_connection *c, int fd);
 
+/* The body of the reply of a Service's healthCheckNodePort, or NULL. The caller releases it. */
+json_t *own_health_check(struct ip node, uint16_t port);
+
+/* The next hop to the IP, or IP_NONE. With `is_configured`, ICMP redirects are ignored. */
+struct ip own_gateway_to(struct ip ip, bool is_configured);
 /* The interface through which this machine sends to the IP, or NULL. */
 const char *own_interface_to(struct ip ip, struct arena *a);
 const char *own_default_interface(enum ip_family family, struct arena *a); /* likewise */

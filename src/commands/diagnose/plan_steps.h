@@ -45,6 +45,7 @@ struct plan_steps {
     bool is_brief;        /* only the verdict is wanted: steps may be missing */
     bool was_asked;       /* plan_explain_answers was called */
     const char *releases; /* result of releases_text */
+    const char *skipped;  /* which live tests did not run, and why; or NULL */
     struct evidence evidence;
     struct port_doubt *doubted;
     size_t doubted_count, doubted_cap;

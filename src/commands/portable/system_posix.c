@@ -139,6 +139,16 @@ bool system_route_interface(char ret[SYSTEM_INTERFACE_SIZE], int family, const v
     return is_found;
 }
 
+/* The routing socket of macOS is not read. */
+bool system_route_gateway(void *ret, int family, const void *address, bool is_configured)
+{
+    (void)ret;
+    (void)family;
+    (void)address;
+    (void)is_configured;
+    return false;
+}
+
 int system_tcp_socket(int family)
 {
     CLEANUP(fd_closep) int fd = socket(family, SOCK_STREAM, 0);

@@ -66,6 +66,9 @@ bool system_tcp_awaits_ack(int fd);
  * order. False without a route. */
 enum { SYSTEM_INTERFACE_SIZE = 16 };
 bool system_route_interface(char ret[SYSTEM_INTERFACE_SIZE], int family, const void *address);
+/* The next hop, likewise. With `is_configured`, ICMP redirects are ignored. False if the route has
+ * no single next hop, or if this system does not tell. */
+bool system_route_gateway(void *ret, int family, const void *address, bool is_configured);
 
 /* The program that opens a link in the user's browser. */
 const char *system_opener(void);

@@ -73,9 +73,11 @@ int system_tcp_socket(int family)
 }
 
 /* The kernel has queued its reply when send() returns. */
-bool system_route_interface(char ret[SYSTEM_INTERFACE_SIZE], int family, const void *address)
+static bool route_attribute(void *ret, uint16_t type, int family, const void *address,
+                            unsigned flags)
 {
     const size_t len = family == AF_INET ? sizeof(struct in_addr) : sizeof(struct in6_addr);
+    const size_t size = type == RTA_OIF ? sizeof(uint32_t) : len;
     const int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_ROUTE);
     struct {
         struct nlmsghdr header;
@@ -84,9 +86,10 @@ bool system_route_interface(char ret[SYSTEM_INTERFACE_SIZE], int family, const v
     } m = {.header = {.nlmsg_len = (uint32_t)(NLMSG_LENGTH(sizeof(m.route)) + RTA_LENGTH(len)),
                       .nlmsg_type = RTM_GETROUTE,
                       .nlmsg_flags = NLM_F_REQUEST},
-           .route = {.rtm_family = (uint8_t)family, .rtm_dst_len = (uint8_t)(8 * len)}};
+           .route = {.rtm_family = (uint8_t)family,
+                     .rtm_dst_len = (uint8_t)(8 * len),
+                     .rtm_flags = flags}};
     struct rtattr head = {.rta_len = (uint16_t)RTA_LENGTH(len), .rta_type = RTA_DST};
-    uint32_t index;
     ssize_t end;
 
     memcpy(m.attributes, &head, sizeof(head));
@@ -97,14 +100,28 @@ bool system_route_interface(char ret[SYSTEM_INTERFACE_SIZE], int family, const v
     end -= (ssize_t)NLMSG_LENGTH(sizeof(m.route));
     close(fd);
     for (ssize_t at = 0; m.header.nlmsg_type == RTM_NEWROUTE &&
-                         at + (ssize_t)RTA_LENGTH(sizeof(index)) <= end && head.rta_len > 0;
+                         at + (ssize_t)RTA_LENGTH(size) <= end && head.rta_len > 0;
          at += RTA_ALIGN(head.rta_len)) {
         memcpy(&head, m.attributes + at, sizeof(head));
-        memcpy(&index, m.attributes + at + sizeof(head), sizeof(index));
-        if (head.rta_type == RTA_OIF)
-            return if_indextoname(index, ret) != NULL;
+        if (head.rta_type == type) {
+            memcpy(ret, m.attributes + at + sizeof(head), size);
+            return true;
+        }
     }
     return false;
+}
+
+bool system_route_interface(char ret[SYSTEM_INTERFACE_SIZE], int family, const void *address)
+{
+    uint32_t index;
+
+    return route_attribute(&index, RTA_OIF, family, address, 0) &&
+           if_indextoname(index, ret) != NULL;
+}
+
+bool system_route_gateway(void *ret, int family, const void *address, bool is_configured)
+{
+    return route_attribute(ret, RTA_GATEWAY, family, address, is_configured ? RTM_F_FIB_MATCH : 0);
 }
 
 bool system_resolves_names(void)

@@ -51,8 +51,11 @@ static const struct {
     [PROBLEM_POD_NETWORK] = {.blames = POD_NETWORK},
     [PROBLEM_PROXY_WITHOUT_RULES] = {.open = NODE | PROXY},
     [PROBLEM_FORWARDING_BLOCKED] = {.open = POLICY, .blames = FIREWALL},
+    [PROBLEM_LOCAL_NOT_FORWARDED] = {.open = NODE | PROXY | POLICY, .blames = PROXY},
     [PROBLEM_CANNOT_CONNECT] = {.open = CLIENT | ROUTER},
     [PROBLEM_ROUTED_ELSEWHERE] = {.blames = CLIENT},
+    [PROBLEM_REDIRECTED] = {.blames = CLIENT},
+    [PROBLEM_ROUTED_TO_OTHER_NODE] = {.blames = CLIENT},
     [PROBLEM_STALE_NEIGHBOR] = {.blames = CLIENT},
     [PROBLEM_NEVER_ARRIVES] = {.blames = ROUTER},
 
