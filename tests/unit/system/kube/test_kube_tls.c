@@ -200,7 +200,8 @@ static const struct {
     {"ON", "s", false},  {"ON", "sS", false}, {"F", "n", false},   {"NE", "o", false},
     {"EN", "oO", false}, {"NL", "o", false},  {"NU", "o", false},  {"NK", "o", false},
     {"NC", "o", false},  {"ON", "e", false},  {"ON", "iM", false}, {"ON", "iJ", false},
-    {"NP", "iI", false}, {"M", "i", false},   {"ON", "i", false},
+    {"NP", "iI", false}, {"M", "i", false},   {"ON", "i", false},  {"K", "o", false},
+    {"C", "o", false},
 };
 
 enum { KEYS = 5 };
