@@ -239,8 +239,9 @@ static bool gateway_requests(const struct service_facts *s, struct ip ip)
         name != NULL ? api_find(OBJ_GATEWAY, s->object->namespace, name) : NULL;
 
     return gateway != NULL &&
-           str_eq(json_text_at(json_array_get(json_at(gateway->json, "spec.addresses"), 0), "value"),
-                  ip_format(ip).s);
+           str_eq(
+               json_text_at(json_array_get(json_at(gateway->json, "spec.addresses"), 0), "value"),
+               ip_format(ip).s);
 }
 
 /* A Service whose pool loses a family moves to a pool that has both. */
