@@ -313,8 +313,6 @@ int freeze_table_add(struct mnl_socket *nl, const char *owner, struct flow_keys 
 int nft_change_table(struct mnl_socket *nl, const char *table, uint8_t family, nft_fill_fn fill,
                      const void *arg)
 {
-    if (fill == flow_keys_put)
-        kernel()->flows[CLIENT].is_served = false;
     return 0;
 }
 

@@ -206,7 +206,7 @@ static enum answer ask(int from, int n, const struct segment *s, bool is_search)
         return SILENCE;
     v = track(n, s);
     if (is_ours(n, s, v)) {
-        f->is_served = true;
+        f->doubted = 0;
         k->has_moved |= is_search || s->flags != SEGMENT_ACK;
         route(n, *s, v);
         return FOUND;
@@ -214,9 +214,9 @@ static enum answer ask(int from, int n, const struct segment *s, bool is_search)
     if (v != MODEL_INVALID || k->has_left_entries || s->flags != SEGMENT_ACK)
         return MISS;
     k->has_moved = true;
-    if (!f->is_served && world.now_ms - f->doubted >= DOUBT_KEPT_MS)
+    if (world.now_ms - f->doubted >= DOUBT_KEPT_MS)
         f->doubted = world.now_ms;
-    return f->is_served || world.now_ms - f->doubted < DOUBT_MS ? SILENCE : MISS;
+    return world.now_ms - f->doubted < DOUBT_MS ? SILENCE : MISS;
 }
 
 /* Returns false if the segment is left to kube-proxy. */

@@ -43,7 +43,7 @@ struct model_kernel {
     uint64_t arrivals, searches, results;
     bool is_used[NODES];
     struct model_flow {
-        bool is_learned[NODES], is_served, is_closing;
+        bool is_learned[NODES], is_closing;
         int64_t opened, doubted;
     } flows[CLIENTS];
 };
