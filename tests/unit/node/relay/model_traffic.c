@@ -49,8 +49,7 @@ static void receive(struct model_socket *k, const struct segment *s)
         if (s->has_data || s->flags == SEGMENT_SYN)
             send_state(k, true);
     } else if (s->flags == SEGMENT_RST) {
-        world.has_reset |= k == &world.clients[CLIENT] && k->state != FINISHED &&
-                           !(k->has_sent_fin && k->has_received_fin);
+        world.has_reset |= k == &world.clients[CLIENT] && k->state != FINISHED;
         k->state = UNUSED;
     } else {
         k->acknowledged = s->received;
