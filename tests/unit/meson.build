@@ -31,6 +31,7 @@ foreach file : ['announce/node', 'bfd/fake_bfd_socket', 'bgp/bgp_fsm_script', 'b
     'l2/fake_responders', 'gossip/gossip_sim', 'heartbeat/heartbeat_sim', 'net/fake_addr_filter', 'net/fake_clock',
     'net/fake_interfaces', 'net/fake_packet', 'net/fake_privileges', 'rules/fake_return_path', 'net/fake_tcp', 'peering/bench',
     'conntrack/conntrack_lab', 'relay/model_conntrack', 'relay/model_events', 'relay/model_speakers', 'relay/model_traffic',
+    'relay/model_history',
     'peering/bgp_stage', 'peering/fake_ra_socket', 'probe/fake_hosts', 'membership/fake_kernel_probes',
     'speaker/bench', 'speaker/owner_sim', 'speaker/router']
   path = folder_of[file.split('/')[0]] / file.split('/')[1] + '.c'
@@ -97,7 +98,7 @@ foreach name, entry : {
   'monitor/monitor': [fake_hosts, monitor],
   'monitor/reachability_fsm': [monitor],
   'monitor/reachability_wire': [monitor],
-  'relay/every_order': [relay_model],
+  'relay/every_order': [whole['relay/model_history'], relay_model],
   'relay/handoff_checks': [wrapped_surroundings, fake_clock, relay],
   'relay/handoff_fsm': [relay],
   'relay/handoff_pace_fsm': [relay],
