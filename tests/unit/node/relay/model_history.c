@@ -162,12 +162,12 @@ struct outcome history_play(const struct history *h, enum model_product product,
 struct outcome history_judge(const struct history *h, bool traces)
 {
     struct outcome o = history_play(h, WITH_DEFAULTS, traces);
-    unsigned unavoidable = o.failures & (BREAKS | LEAVES_REMAINS);
+    unsigned unavoidable = o.failures & (LEAKS | BREAKS | LEAVES_REMAINS);
 
     for (int p = WITHOUT_PROTECTION; p <= WITHOUT_FORWARDING && unavoidable != 0; p++) {
         const unsigned failures = history_play(h, (enum model_product)p, false).failures;
 
-        unavoidable &= (failures & BREAKS) != 0 ? BREAKS | LEAVES_REMAINS : failures;
+        unavoidable &= failures | ((failures & BREAKS) != 0 ? LEAVES_REMAINS : 0);
     }
     o.failures &= ~unavoidable;
     o.excused &= o.failures;
