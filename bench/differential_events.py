@@ -19,8 +19,9 @@ from clients_meter import say
 from differential_audit import Audit
 from differential_client import CLOSING_KINDS, DORMANT, KINDS, Client
 from differential_site import DMZ, Site
+from differential_state import Strays
 from differential_switch import GOSSIP, filtered, late_messages
-from differential_verdict import Flow, Outcome
+from differential_verdict import Flow, Outcome, needed_forwarding
 from lab import kubelets
 from lab.objects import NAMESPACE
 
@@ -60,6 +61,7 @@ class Events:
         self.lingering = contextlib.ExitStack()
         self.disturbed_since = float("inf")  # no connection need become protected while messages or tests get lost
         self.failing_tests: set[str] = set()  # nodes
+        self.strays: list[Strays] = []  # of those nodes
         self.has_dmz = False
         self.withdrawn: dict[str, str] = {}  # how, by node; this lasts during the events that follow
         self.is_scaled_up = False
@@ -175,7 +177,7 @@ class Events:
         if self.disturbed_since < time.monotonic():
             self.lingering.close()
             say("the switch works again")
-            self.disturbed_since, self.failing_tests = float("inf"), set()
+            self.disturbed_since, self.failing_tests, self.strays = float("inf"), set(), []
             self._until_protected()
 
     def lose_messages(self, node: str) -> None:
@@ -190,17 +192,20 @@ class Events:
         """The node's test packets get lost until it gives up on its peers. Its peers' tests pass."""
         say(f"the tests of {node} fail")
         first_hop = "ip6 hoplimit 16" if self.site.network.is_ipv6 else "ip ttl 16"
+        strays = Strays(self.site.net, node, self.site.network.is_ipv6, f"strays{next(self.site.serial)}")
+        self.lingering.callback(strays.close)
+        self.strays.append(strays)
         self._linger(filtered(self.site, [node], ["ingress"], f"{first_hop} tcp dport 9 drop"))
         self.failing_tests.add(node)
         failures = len(self.client.failures)
         wait(lambda: not self._verified_peers(node), f"{node} has noticed")
-        self.lingering.callback(self._excuse_forwarded, self.site.entering_through(node) & self.client.long_flows(), failures)
+        self.lingering.callback(self._excuse_forwarded, strays, self.site.entering_through(node) & self.client.long_flows(), failures)
 
-    def _excuse_forwarded(self, own: set[Flow], earlier_failures: int) -> None:
-        """A node without peers resets the connections of other nodes, as in the control. Its own must go on."""
+    def _excuse_forwarded(self, strays: Strays, own: set[Flow], earlier_failures: int) -> None:
+        """A node without peers resets the connections that it would forward, as in the control. All others must go on."""
         self._settle()
         self.client.check()
-        self.outcome.not_forwarded |= {failure.flow for failure in self.client.failures[earlier_failures:]} - own
+        self.outcome.not_forwarded |= needed_forwarding(self.client.failures[earlier_failures:], strays.read(), own)
         self.outcome.through_dead_node |= self.outcome.not_forwarded
 
     def toggle_dmz(self, _node: str) -> None:
@@ -473,6 +478,8 @@ class Events:
             self.outcome.lost_with_node |= self._excuse_unprotected(node) if is_unprepared else self.site.beyond_the_dmz(node)
             self.outcome.through_dead_node |= self.outcome.lost_with_node
             self.site.network.ip("lan", f"link del {node}-{DMZ}")
+            for strays in self.strays:
+                strays.read()
             lab.power_off(node)
             self._forget_entries(node)
             time.sleep(SETTLE_S)

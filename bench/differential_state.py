@@ -13,17 +13,46 @@ from clients_cluster import Cluster
 from clients_events import processes
 from clients_traffic import PORT
 from differential_verdict import Entry, Flow
-from lab import cgroups
+from lab import cgroups, netns
 from lab.folder import ask
 
 ENTRY = re.compile(rf"\d+ ([A-Z_2]+) src=(\S+) dst=(\S+) sport=(\d+) dport={PORT} .*?src=(\S+) dst=(\S+) sport=\d+ dport=(\d+).*")
 SOCKET = re.compile(rf"^(\S+) +\d+ +\d+ +(\S+):{PORT} +(\S+):(\d+)", re.MULTILINE)
+STRAY = re.compile(r"([\da-f.:]+) \. (\d+) \. ([\da-f.:]+)")
 SNAPSHOT_S = 1  # failures come in bursts, and the clients wait while the tables are read
 
 
 @functools.cache
 def canonical(ip: str) -> str:
     return str(ipaddress.ip_address(ip.strip("[]").removeprefix("::ffff:")))
+
+
+class Strays:
+    """Records the flows that a node must forward: their clients' packets arrive there, and match no conntrack entry with a reply.
+
+    The speaker's own set of learned flows would not do, because a node without peers learns none. A peer's packet has a TTL of at most
+    22. The chain runs between conntrack and the speaker's rules."""
+
+    def __init__(self, net: netns.Net, node: str, is_ipv6: bool, name: str):
+        self.net, self.node = net, node
+        self.flows: set[Flow] = set()
+        ip, ttl = ("ip6", "hoplimit") if is_ipv6 else ("ip", "ttl")
+        self.table, key = (ip, name), f"{ip} saddr . tcp sport . {ip} daddr"
+        self.net.run(node, "nft", "-f", "-", stdin=f"""table {ip} {name} {{
+            set strays {{ typeof {key}; flags dynamic; }}
+            chain record {{ type filter hook prerouting priority -199
+                {ip} {ttl} > 22 tcp dport {PORT} tcp flags & syn == 0 ct state new,invalid add @strays {{ {key} }}
+            }}
+        }}\n""")
+
+    def read(self) -> set[Flow]:
+        """Also call it before the node is switched off, which ends the recording."""
+        text = self.net.run(self.node, "nft", "--numeric", "list", "set", *self.table, "strays", check=False)
+        self.flows |= {(canonical(source), int(port), canonical(ip)) for source, port, ip in STRAY.findall(text)}
+        return self.flows
+
+    def close(self) -> None:
+        self.net.run(self.node, "nft", "delete", "table", *self.table, check=False)
 
 
 class State:

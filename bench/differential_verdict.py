@@ -73,7 +73,7 @@ class Outcome:
     answers: int = 0
     through_dead_node: set[Flow] = dataclasses.field(default_factory=set)  # unprotected, and their entry node seemed dead for 4 s
     lost_with_node: set[Flow] = dataclasses.field(default_factory=set)  # unprotected, and their entry node lost its state
-    not_forwarded: set[Flow] = dataclasses.field(default_factory=set)  # they failed while a node had given up on its peers
+    not_forwarded: set[Flow] = dataclasses.field(default_factory=set)  # they needed a node that had given up on its peers
     has_lost_power: bool = False
     lasting: int = 0  # connections that have been open since the start
     breaches: list[Breach] = dataclasses.field(default_factory=list)
@@ -105,6 +105,11 @@ def meets_time_wait(failure: Failure, outcome: Outcome) -> bool:
 # Each allowance must be a case that docs/differences.md lists, or one that no load balancer can avoid.
 ALLOWANCES: tuple[typing.Callable[[Failure, Outcome], bool], ...] = (
     entry_node_died, cannot_be_told, closes_without_forwarding, meets_time_wait)
+
+
+def needed_forwarding(failures: list[Failure], strays: set[Flow], own: set[Flow]) -> set[Flow]:
+    """The failed flows that a node without peers should have forwarded. An invalid packet of its own connection is a stray one too."""
+    return {failure.flow for failure in failures} & (strays - own)
 
 
 def is_left_by_linux(entry: Entry) -> bool:

@@ -8,7 +8,20 @@ import pytest
 from lab.programs import ROOT
 
 sys.path.append(str(ROOT / "bench"))
-from differential_verdict import CLOSING, LISTENERS, REUSING, Death, Entry, Failure, Harm, Outcome, broken_promises, faults, leftovers
+from differential_verdict import (
+    CLOSING,
+    LISTENERS,
+    REUSING,
+    Death,
+    Entry,
+    Failure,
+    Harm,
+    Outcome,
+    broken_promises,
+    faults,
+    leftovers,
+    needed_forwarding,
+)
 
 RESET = Failure("BGP, Local", REUSING, Harm.BROKE, ("203.0.113.1", 20000, "198.51.100.2"), False, "")
 ONLY, LIVES = "only with the defaults", "although its Pod lives"
@@ -106,6 +119,14 @@ def test_an_earlier_socket_can_turn_an_allowed_reset_into_a_hang():
 def test_only_short_entries_without_a_speakers_part_are_no_leftovers(text, source, counts):
     entry = Entry("oak", "ESTABLISHED", RESET.flow, (source, 40000, "198.18.1.2"), text)
     assert leftovers([entry], {RESET.flow}, set()) == [entry] * counts
+
+
+def test_a_node_without_peers_excuses_only_the_flows_that_it_would_forward():
+    forwarded, own, elsewhere, unharmed = (("203.0.113.1", port, "198.51.100.2") for port in range(20000, 20004))
+    failures = [but(flow=flow) for flow in (forwarded, own, elsewhere)]
+    excused = needed_forwarding(failures, strays={forwarded, own, unharmed}, own={own})
+    assert excused == {forwarded}
+    assert faults(Outcome("event", failures, through_dead_node=excused), Outcome("event")) == [(ONLY, failure) for failure in failures[1:]]
 
 
 def test_only_a_fin_may_wait_for_a_node_without_peers():
