@@ -154,18 +154,41 @@ static bool has_same_bytes(const X509_NAME *a, const X509_NAME *b)
 static int is_issuer(X509_STORE_CTX *store, X509 *cert, X509 *issuer)
 {
     enum { HAS_CA_FLAG = 1, IS_VERSION_1_ROOT = 3 }; /* X509_check_ca(3) */
+    const bool is_first_try =
+        X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()) == NULL;
     int kind;
     bool ok;
 
-    (void)store;
     if (!has_same_bytes(X509_get_issuer_name(cert), X509_get_subject_name(issuer)))
         return 0;
     ERR_set_mark();
     kind = X509_check_ca(issuer);
     ok = (kind == HAS_CA_FLAG || kind == IS_VERSION_1_ROOT) &&
+         (!is_first_try || X509_check_issued(issuer, cert) == X509_V_OK) &&
          X509_verify(cert, X509_get0_pubkey(issuer)) == 1;
     ERR_pop_to_mark();
     return ok;
+}
+
+/* A CA that was issued again has the same name and key, so only its identifier tells the copies
+ * apart. Like Go, this first tries the issuers whose identifiers fit, and then the others. */
+static int verify_chain(X509_STORE_CTX *store, void *arg)
+{
+    X509_STORE_CTX *first = X509_STORE_CTX_new();
+    bool ok;
+
+    (void)arg;
+    ERR_set_mark();
+    ok = first != NULL &&
+         X509_STORE_CTX_init(first, X509_STORE_CTX_get0_store(store),
+                             X509_STORE_CTX_get0_cert(store),
+                             X509_STORE_CTX_get0_untrusted(store)) == 1 &&
+         X509_VERIFY_PARAM_set1(X509_STORE_CTX_get0_param(first),
+                                X509_STORE_CTX_get0_param(store)) == 1 &&
+         X509_verify_cert(first) == 1;
+    ERR_pop_to_mark();
+    X509_STORE_CTX_free(first);
+    return ok || X509_verify_cert(store) == 1;
 }
 
 static void set_options(SSL_CTX *ctx, bool verify)
@@ -179,6 +202,7 @@ static void set_options(SSL_CTX *ctx, bool verify)
     SSL_CTX_set_options(ctx, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
     SSL_CTX_set_verify(ctx, verify ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, verify ? on_verify : NULL);
     X509_STORE_set_check_issued(SSL_CTX_get_cert_store(ctx), is_issuer);
+    SSL_CTX_set_cert_verify_callback(ctx, verify_chain, NULL);
     X509_VERIFY_PARAM_set_flags(param, X509_V_FLAG_PARTIAL_CHAIN);
     X509_VERIFY_PARAM_set_hostflags(param, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT |
                                                X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);

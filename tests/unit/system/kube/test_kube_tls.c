@@ -179,6 +179,8 @@ static const struct form {
     {'V', 0, 'V', "kubernetes", .is_version_1 = true},
     {'C', 0, 'C', "Kubernetes", IS_CA},
     {'P', 0, 'P', "kubernetes", IS_CA ",pathlen:0"},
+    {'Q', 1, 'Q', "kubernetes", IS_CA ",pathlen:0", .id = "03"}, /* these are forms of N */
+    {'X', 1, 'X', "kubernetes", IS_CA, .id = "04", .has_expired = true},
     {'I', 3, 'O', "intermediate", IS_CA},
     {'J', 2, 'N', "intermediate", IS_CA},
     {'M', 3, 'O', "intermediate", "critical,CA:FALSE"},
@@ -186,6 +188,7 @@ static const struct form {
     {'n', 4, 'N', "server"},
     {'s', 4, 'S', "server"},
     {'i', 4, 'I', "server"},
+    {'j', 4, 'J', "server"},
     {'e', 4, 'O', "server", .has_expired = true},
 };
 
@@ -200,7 +203,8 @@ static const struct {
     {"ON", "s", false},  {"ON", "sS", false}, {"F", "n", false},   {"NE", "o", false},
     {"EN", "oO", false}, {"NL", "o", false},  {"NU", "o", false},  {"NK", "o", false},
     {"NC", "o", false},  {"ON", "e", false},  {"ON", "iM", false}, {"ON", "iJ", false},
-    {"NP", "iI", false}, {"M", "i", false},   {"ON", "i", false},  {"K", "o", false},
+    {"NP", "iI", false}, {"M", "i", false},   {"ON", "i", false},  {"QN", "jJ", true},
+    {"Q", "jJ", false},  {"Xn", "n", true},   {"X", "n", false},   {"K", "o", false},
     {"C", "o", false},
 };
 
