@@ -553,10 +553,11 @@ static void put_learn(struct nft_batch *b, const struct relay_table *t)
 
 static void put_deliver(struct nft_batch *b, const struct relay_table *t)
 {
+    /* A valid packet ends the doubt. That comes first, because a full set would end the rule. */
+    relay_load_flow(b, t);
+    nft_change_set(b, NFT_DYNSET_OP_DELETE, "doubted");
     relay_load_flow(b, t);
     nft_change_set(b, NFT_DYNSET_OP_UPDATE, RELAY_SERVED_SET);
-    relay_load_flow(b, t);
-    nft_change_set(b, NFT_DYNSET_OP_DELETE, "doubted"); /* a valid packet ends the doubt */
     nft_end(b);
 
     for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
