@@ -10,7 +10,8 @@
 #include "decide/decide_node.h"
 #include "membership/peer_states.h"
 
-/* Enough to replace a speaker's Pod. Hosts keep a MAC address without asking for about as long. */
+/* Enough to replace a speaker's Pod. After that, most Linux routers have forgotten the MAC address.
+ */
 #define RESTART_WAIT_NS (30 * NS_PER_SEC)
 
 struct restart_wait {
