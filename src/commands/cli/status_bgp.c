@@ -117,6 +117,14 @@ static void print_sessions(const json_t *sessions)
     term_print(&t, TERM_DIM, "\nFor timers, BFD and prefix counts, add --node=NODE.\n");
 }
 
+/* `error` may be NULL. */
+static void print_json(json_t *sessions_take, const char *error)
+{
+    report_json_dump_take(stdout, json_pack("{s:s, s:i, s:o, s:s*}", "kind", "BGPStatus", "version",
+                                            1, "sessions", sessions_take, "error", error));
+    fputs("\n", stdout);
+}
+
 static int show(const struct plan *p, bool as_json)
 {
     CLEANUP(cluster_status_done) struct cluster_status s = {0};
@@ -130,13 +138,10 @@ static int show(const struct plan *p, bool as_json)
         if (!str_eq(json_member_text(json_array_get(sessions, i), "state"), "established"))
             status = CLI_FAULTS;
     }
-    if (as_json) {
-        report_json_dump_take(stdout, json_pack("{s:s, s:i, s:O}", "kind", "BGPStatus", "version",
-                                                1, "sessions", sessions));
-        fputs("\n", stdout);
-    } else {
+    if (as_json)
+        print_json(json_incref(sessions), NULL);
+    else
         print_sessions(sessions);
-    }
     json_decref(sessions);
     return status;
 }
@@ -154,5 +159,7 @@ int status_bgp(const struct input *in, bool as_json)
     fputs(
         "steellb status: the configuration is invalid, so the speakers use an earlier one. Run `kubectl steellb check`, or query one speaker with --node.\n",
         stderr);
+    if (as_json)
+        print_json(json_array(), "the configuration is invalid");
     return CLI_FAULTS;
 }
