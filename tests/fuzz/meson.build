@@ -1,9 +1,16 @@
-# One target per decoder. With -Dfuzzing=true (clang) each is a libFuzzer program; otherwise a plain driver replays the
+# One target per decoder, and one for the commands. With -Dfuzzing=true (clang) each is a libFuzzer program; otherwise a plain driver replays the
 # saved corpus, tests/fuzz/corpus/NAME, in every test run and with both compilers.
 fake_reviews = declare_dependency(sources: '../unit/system/kube/fake_client.c', include_directories: include_directories('../unit/system/kube'),
   # The metrics of the watches also link kube_fetch.c. The first definition takes precedence.
   link_args: '-Wl,--allow-multiple-definition')
 wrapped_listener = declare_dependency(link_args: '-Wl,--wrap=listen_open')
+replaced_world = []
+foreach name : ['time', 'socket', 'posix_spawnp', 'own_connection_try', 'own_connection_repeat', 'pod_exec_begin', 'pod_exec_end',
+    'pod_exec_read', 'kube_client_new', 'kube_client_free', 'kube_call_start', 'kube_call_cancel']
+  replaced_world += '-Wl,--wrap=' + name
+endforeach
+cluster_state = declare_dependency(sources: ['cluster/edit.c', 'cluster/state.c', 'cluster/world.c'], dependencies: web,
+  compile_args: '-DCLUSTER_FOLDER="@0@"'.format(meson.current_source_dir() / 'cluster'), link_args: replaced_world)
 fuzz_targets = {
   'admission_review': [webhook],
   'adopt_from': [migrate, jansson],
@@ -15,6 +22,7 @@ fuzz_targets = {
   'bgp_rib': [rib_message],
   'bgp_session': [bgp, rib_message],
   'bgp_update': [bgp],
+  'cluster_state': [cluster_state],
   'conversion_review': [webhook],
   'gossip_fsm': [membership],
   'gossip_packet': [membership],
@@ -88,3 +96,7 @@ foreach name, deps : fuzz_targets
     test('replay_' + name, program, args: meson.current_source_dir() / 'corpus' / name, suite: ['fuzz', 'quick'])
   endif
 endforeach
+if not fuzzing
+  test('cluster_state_seeds', executable('cluster_state_seeds', 'cluster/seeds.c', 'fuzz_cluster_state.c', dependencies: cluster_state),
+    args: ['1', '100'], suite: ['fuzz', 'ci'], timeout: 120)
+endif
