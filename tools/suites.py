@@ -164,6 +164,8 @@ def slow() -> Target:
         [pytest("large-asan", "cli net", "unsanitized and not timed", ASAN), meson("unit-long-asan", ASAN, "--suite=long", patience=30)],
         [Suite("fuzz", ["tools/fuzz"], [build("fuzz")], env={"FUZZ_SECONDS": "20", "ASAN_OPTIONS": "detect_stack_use_after_return=1"})],
         [Suite("soak", ["build/tests/sim/sim", "--seed", seed, "--count", "2500", "--jobs", "2", "--keep-going"], [RELEASE])],
+        [Suite("random-orders", ["build/tests/unit/relay_random_orders"], [RELEASE],
+               env={"ORDER_SEED": seed, "ORDER_HISTORIES": "100000"})],
         [Suite("differential", [sys.executable, "bench/differential.py"], [RELEASE, GO_PEERS])],
         [Suite("reboots", [sys.executable, "bench/reboots.py", "--products=steellb", "--rounds=2"], [RELEASE, GO_PEERS])],
         [pytest("release-other", "release", "portability", RELEASE, GO_PEERS)]])

@@ -31,7 +31,7 @@ foreach file : ['announce/node', 'bfd/fake_bfd_socket', 'bgp/bgp_fsm_script', 'b
     'l2/fake_responders', 'gossip/gossip_sim', 'heartbeat/heartbeat_sim', 'net/fake_addr_filter', 'net/fake_clock',
     'net/fake_interfaces', 'net/fake_packet', 'net/fake_privileges', 'rules/fake_return_path', 'net/fake_tcp', 'peering/bench',
     'conntrack/conntrack_lab', 'relay/model_conntrack', 'relay/model_events', 'relay/model_speakers', 'relay/model_traffic',
-    'relay/model_history',
+    'relay/model_exceptions', 'relay/model_history',
     'peering/bgp_stage', 'peering/fake_ra_socket', 'probe/fake_hosts', 'membership/fake_kernel_probes',
     'speaker/bench', 'speaker/owner_sim', 'speaker/router']
   path = folder_of[file.split('/')[0]] / file.split('/')[1] + '.c'
@@ -104,6 +104,7 @@ foreach name, entry : {
   'relay/handoff_pace_fsm': [relay],
   'relay/model_conntrack': [whole['relay/model_conntrack'], conntrack_lab, conntrack],
   'relay/proxy_rules_fsm': [relay],
+  'relay/random_orders': [whole['relay/model_exceptions'], whole['relay/model_history'], relay_model, 'long'],
   'relay/relay_buckets': [relay],
   'relay/relay_fsm': [relay],
   'relay/relay_shares': [relay],

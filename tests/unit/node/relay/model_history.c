@@ -116,7 +116,7 @@ static bool is_promised(void)
            world.clients[CLIENT].state == OPEN && !world.has_broken_path && !world.has_reset;
 }
 
-/* These are the exceptions that guarantees.md lists. Conntrack lacks the evidence in each. */
+/* These are `lost-reset` and `early-reuse` in guarantees.md. Conntrack lacks the evidence. */
 static unsigned exceptions(void)
 {
     const bool is_captured =
@@ -140,14 +140,15 @@ struct outcome history_play(const struct history *h, enum model_product product,
             has_promise = is_loss && is_promised();
         /* A connection that gets no shadow in time is handed off, as it is without protection. */
         if (*e == FALSE_SHUTDOWN && world.delays != NULL && count_protected(ENTRY) == 0)
-            o.excused = STAYS_ADOPTED | LEAVES_REMAINS;
+            o.is_handed_off = true;
         has_lost_state |= is_loss;
         event_play(*e);
     }
     for (int e = 0; e < EVENTS; e++)
         o.is_possible[e] = event_is_possible((enum model_event)e);
     o.failures = finish(has_lost_state);
-    o.excused |= exceptions();
+    o.excused = exceptions() | (o.is_handed_off ? STAYS_ADOPTED | LEAVES_REMAINS : 0);
+    o.has_lost_reset = world.has_lost_reset;
     if (world.spins)
         o.failures |= SPINS;
     if (world.has_leak)
