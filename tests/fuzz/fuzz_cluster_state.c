@@ -18,8 +18,7 @@
 
 #define KUBECONFIG CLUSTER_FOLDER "/kubeconfig"
 #define CHANGE CLUSTER_FOLDER "/change.yaml"
-#define RUN(a, main, ...)                                                                          \
-    run(a, main, (const char *[]){__VA_ARGS__, "--kubeconfig=" KUBECONFIG, NULL})
+#define RUN(a, main, ...) run(a, main, (const char *[]){__VA_ARGS__, NULL})
 
 static void require(bool holds, const char *what, const char *output)
 {
@@ -51,6 +50,7 @@ static int run(struct arena *a, int (*command)(int, char **), const char *const 
         argv[argc] = arena_strdup(a, words[argc]);
         is_json |= argc > 0 && str_eq(words[argc], "-ojson");
     }
+    argv[argc++] = arena_strdup(a, "--kubeconfig=" KUBECONFIG);
     stdout = open_memstream(&output, &len[0]);
     stderr = open_memstream(&complaint, &len[1]);
     status = command(argc, argv);
@@ -153,7 +153,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     RUN(a, cli_status, "status", len % 4 < 2 ? "bgp" : "history", len % 2 ? "-ojson" : "-otext");
     RUN(a, cli_check, "check", len % 2 ? "-ojson" : "-otext");
     RUN(a, cli_plan, "plan", len % 2 ? "-otext" : "-ojson");
-    RUN(a, cli_plan, "plan", "-f" CHANGE, len % 2 ? "-ojson" : "-otext");
+    RUN(a, cli_plan, "plan", "-f", (CHANGE), len % 2 ? "-ojson" : "-otext");
     run_web(&s, a);
     return 0;
 }

@@ -105,7 +105,7 @@ void __wrap_pod_exec_begin(struct pod_exec *ret, char **argv)
         const char *other = json_member_text(json_array_get(world.state->objects, i), "command");
         size_t len = 0;
 
-        while (other[len] != '\0' && other[len] == command.chars[len])
+        while (other[len] != '\0' && other[len] == text_str(&command)[len])
             len++;
         if (len >= best) {
             best = len;
