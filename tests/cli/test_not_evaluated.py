@@ -24,7 +24,9 @@ def checkout(tmp_path, write):
     {"patches": [{"target": {"labelSelector": "a!=b"}, "patch": PATCH}]}, {"patches": [{"target": {"name": "ho.*"}, "patch": PATCH}]},
     {"patches": [{"path": "absent.yaml"}]}, {"replacements": [{"path": "r"}]}, {"futureField": 1}, {"configurations": ["absent.yaml"]},
     {"helmCharts": [{"name": "x"}], "patches": [{"target": {"kind": "IPAddressPool", "name": "theirs"}, "patch": PATCH}]},
-    {"resources": ["all.yaml", REMOTE], "patches": [{"target": {"kind": "IPAddressPool", "name": "theirs"}, "patch": PATCH}]}])
+    {"resources": ["all.yaml", REMOTE], "patches": [{"target": {"kind": "IPAddressPool", "name": "theirs"}, "patch": PATCH}]},
+    {"resources": ["all.yaml", REMOTE], "patches": [{"target": {"kind": "HelmRelease", "name": "theirs"}, "patch": json.dumps(
+        [{"op": "add", "path": "/spec/values/service/loadBalancerIP", "value": "192.0.2.9"}])}]}])
 def test_unsupported_kustomize_feature(steellb, checkout, fields):
     plain, used, edited = checkout("plain"), checkout("used", **fields), checkout("edited", "192.0.2.0/27", **fields)
     for old, new in (plain, used), (used, plain), (used, edited):

@@ -364,7 +364,8 @@ static bool may_change_an_ip(const char *kind, const json_t *patch)
         if (str_eq(kind, object_kind_name(kinds[i])))
             return true;
     }
-    if (text == NULL || (*kind != '\0' && !str_eq(kind, object_kind_name(OBJ_SERVICE))))
+    if (text == NULL || (*kind != '\0' && !str_eq(kind, object_kind_name(OBJ_SERVICE)) &&
+                         !str_eq(kind, "HelmRelease")))
         return false;
     return strcasestr(text, "loadBalancer") != NULL || strstr(text, "metallb") != NULL ||
            (*kind == '\0' && strstr(text, "addresses") != NULL);
