@@ -76,7 +76,7 @@ CASES = {
     # If the node limits its ICMP errors just then, the verdict is that of a firewall that drops the packets.
     "firewall-rejects": Case("broken", ["the firewall of {owner}"], "{owner} passes tcp dport {port} reject with icmpx admin-prohibited"),
     "firewall-drops": Case("broken", ["it can connect to the Service itself"], "{owner} passes tcp dport {port} drop"),
-    "proxy-without-rules": Case("broken", ["but not to the Service IP", "Check that kube-proxy"],
+    "proxy-without-rules": Case("broken", ["but not to the Service IP", "check that kube-proxy"],
                                 "{owner} arrives ip daddr {ip} notrack; add chain inet t raw {{ type filter hook output priority -300; }}; "
                                 "add rule inet t raw ip daddr {ip} notrack"),
 }

@@ -162,6 +162,8 @@ def test_an_icmp_redirect_leads_to_another_node(desk, ip, hop, named):
     until(lambda: sender.sendto(b"x", (ip, 9)) and f"via {hop} " in net.run("desk", "ip", "route", "get", ip), 20, "the redirect")
     done = desk.ask("explain", "web")
     assert done.returncode == 1 and f"An ICMP redirect makes this machine send the packets for {ip} to {named}." in done.stdout
+    net.run("desk", *done.stdout.split("`")[1].split())
+    assert f"via {router} " in net.run("desk", "ip", "route", "get", ip), "the advice works"
 
 
 def test_a_static_route_leads_to_another_node(desk):
