@@ -34,4 +34,5 @@ def test_a_node_that_has_restarted_is_not_declared_unknown_to_the_router(cluster
     sessions_down(cluster, ["fir"], "192.0.2.254", why)
     cluster.report("fir", format=2, sessionsDown=[{"peer": "tor", "why": why, "end": end}])
     line = printed(cluster)[2]
+    assert "AS" not in line
     assert ("as a neighbor" in line) == line.startswith("Next:  If fir has just restarted, wait") == is_suspected

@@ -120,12 +120,9 @@ const struct problem *plan_peer_down(const struct plan *p, const struct peer *pe
     const bool may_be_unknown = kind == SESSION_END_REFUSED || kind == SESSION_END_NO_OPEN ||
                                 kind == SESSION_END_UNANSWERED;
     const char *source = may_be_unknown ? source_of(p, peer, nodes.items[0], a) : "";
-    const char *args[] = {NULL,
-                          down->args[1],
-                          down->args[2],
-                          down->args[3],
-                          arena_printf(a, "%s%s", down->args[4], source),
-                          source};
+    const char *remedy = *s->why == '\0' ? "wait for the result of the first connection attempt"
+                                         : arena_printf(a, "%s%s", down->args[4], source);
+    const char *args[] = {NULL, down->args[1], down->args[2], down->args[3], remedy, source};
     enum problem_code code = PROBLEM_SESSION_DOWN;
 
     if (kind == SESSION_END_SENT || kind == SESSION_END_RECEIVED)
