@@ -260,7 +260,7 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
     r->refuse_v6 = c->refuse_v6;
     r->without_bfd = c->without_bfd;
     r->sessions_down = c->sessions;
-    r->session_down_count = c->session_count;
+    r->session_down_count = sp->is_leaving ? 0 : c->session_count; /* it ends them itself */
     r->resolved = c->resolved;
     r->resolved_count = c->resolved_count;
     if (sp->options->forwards_connections) {

@@ -570,8 +570,8 @@ static const struct status_record *delete_surplus(struct status_writer *w,
                                                   struct speaker_service *s, bool any)
 {
     const struct status_task *t = task_of(w, s);
-    bool evicts =
-        any && is_ours_alone(w, s) && !t->has_failed && has_others(t) && eviction_begin(w, s);
+    bool evicts = any && !w->sp->is_leaving && is_ours_alone(w, s) && !t->has_failed &&
+                  has_others(t) && eviction_begin(w, s);
     CLEANUP(xfreep) char *home = lost_home(w, s);
     const struct status_record *kept = NULL;
 
@@ -599,7 +599,8 @@ static void reconcile(struct status_writer *w, struct speaker_service *s)
     const struct status_record *kept = delete_surplus(w, s, any);
     uint64_t hash = status_hash(&wanted);
 
-    if (!any || task_of(w, s)->written == hash)
+    /* A leaving speaker still wishes for the status that its successor has deleted. */
+    if (!any || task_of(w, s)->written == hash || (w->sp->is_leaving && kept == NULL))
         return;
     if (!w->kind->is_exclusive)
         budget_note_statuses(w->sp, w->sp->services.statuses[w->protocol].count);
