@@ -279,7 +279,6 @@ static struct announcers announcers(const struct web_source *s, size_t service, 
 
 static void complete(const struct web_source *s, struct plan_steps *h)
 {
-    web_follow_announcers(s, h);
     plan_explain_answers(h, s->in.plan, &(struct answer_sources){.now_s = time(NULL)});
 }
 
