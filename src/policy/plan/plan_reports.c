@@ -306,7 +306,11 @@ const struct problem *node_reports_trouble(const struct node_reports *r, const c
                                    : PROBLEM(a, NODE_WITHOUT_API, node);
     if (pod != NULL && node_reports_is_stopped(r, node))
         return PROBLEM(a, SPEAKER_NOT_READY, node, pod->meta.namespace, pod->meta.name);
-    return lost ? PROBLEM(a, NODE_LOST, node) : NULL;
+    /* A single witness cannot tell which end is at fault. */
+    return lost ? PROBLEM(a, NODE_LOST, node,
+                          votes_on(r, node).miss == 1 ? ", or the only other speaker cannot hear it"
+                                                      : "")
+                : NULL;
 }
 
 /* Adds the keys, sorted. */
