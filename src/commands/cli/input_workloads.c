@@ -62,6 +62,9 @@ static void want_service(struct workload_reading *r, const struct plan *p, size_
         want(r, LIST_L2_ADVERTISEMENTS, NULL);
         want(r, LIST_BGP_ADVERTISEMENTS, NULL);
     }
+    if (is_ready && plan_reporters(p, i, OBJ_SERVICE_L2_STATUS, r->arena).count == 0 &&
+        plan_reporters(p, i, OBJ_SERVICE_BGP_STATUS, r->arena).count == 0)
+        want(r, LIST_OWN_PODS, &(struct object){.meta.namespace = p->namespace});
     if (is_ready)
         want(r, LIST_PROXIES, s->service);
     if (s->service->service.selector.count == 0)
@@ -120,7 +123,7 @@ static void want_unhealthy(struct workload_reading *r, const struct plan *p)
             want_service(r, p, i);
         else
             is_untested[i] = h.state != SERVICE_HEALTHY || h.evidence.other_protocol != NULL ||
-                             h.evidence.starting != NULL;
+                             h.evidence.starting != NULL || h.is_unreported;
     }
     for (size_t i = 0; i < p->count; i++) {
         if (is_untested[i])

@@ -12,6 +12,8 @@
 /* The DaemonSet and ReplicaSet controllers retry within this time, and repeat their Event. */
 #define RETRY_NS (1800 * NS_PER_SEC)
 
+enum { RESTART_S = 30 }; /* without a speaker; clients keep a MAC address for about that long */
+
 static const json_t *list_of(const struct plan *p, enum workload_list list, struct arena *a)
 {
     return workloads_list(p, list, &(struct object){.meta.namespace = p->namespace}, a);
@@ -112,12 +114,53 @@ const char *own_pods_speaker_reason(const struct plan *p, const char *node, stru
     return reason_of(find_pod(p, "speaker", node, a), a);
 }
 
+static bool is_being_deleted(const json_t *pod)
+{
+    int64_t deadline_ns;
+
+    return timestamp_parse(&deadline_ns, workload_text(pod, "metadata.deletionTimestamp")) &&
+           time(NULL) < deadline_ns / NS_PER_SEC + RESTART_S;
+}
+
+static bool is_restarting(const struct plan *p, const json_t *pod)
+{
+    return (is_being_deleted(pod) ||
+            (workload_is_warming_up(pod) && workload_unready_s(pod) < RESTART_S)) &&
+           !string_list_has(&p->reports.silent, node_of(pod)) &&
+           !node_reports_is_lost(&p->reports, node_of(pod));
+}
+
+struct string_list own_pods_restarting(const struct plan *p, struct arena *a)
+{
+    const json_t *pods = list_of(p, LIST_OWN_PODS, a);
+    struct string_list nodes = {.items = arena_calloc(a, json_array_size(pods), sizeof(char *))};
+
+    for (size_t i = 0; i < json_array_size(pods); i++) {
+        const json_t *pod = json_array_get(pods, i);
+        const struct object *o =
+            store_find(p->store, OBJ_POD, p->namespace, workload_text(pod, "metadata.name"));
+
+        if (o != NULL && decide_pod_runs(o, p->namespace, "speaker") && is_restarting(p, pod))
+            nodes.items[nodes.count++] = node_of(pod);
+    }
+    return nodes;
+}
+
+bool own_pods_is_unready_anew(const struct plan *p, const char *node, struct arena *a)
+{
+    const struct object *o = node_reports_pod(&p->reports, node);
+
+    return o != NULL && o->pod.ready == TRI_FALSE &&
+           is_restarting(p, workload_named(list_of(p, LIST_OWN_PODS, a), o->meta.name));
+}
+
 bool own_pods_is_starting(const struct plan *p, const char *component, const char *node,
                           struct arena *a)
 {
     const json_t *pod = find_pod(p, component, node, a);
 
-    return workload_is_warming_up(pod) && !string_list_has(&p->reports.silent, node_of(pod));
+    return (workload_is_warming_up(pod) || (node != NULL && is_being_deleted(pod))) &&
+           !string_list_has(&p->reports.silent, node_of(pod));
 }
 
 /* --- a Pod that was not created --- */
@@ -317,6 +360,8 @@ const struct problem *own_pods_trouble(const struct plan *p, const char *node, s
                              ? own_pods_speaker_reason(p, node, a)
                              : NULL;
 
+    if (trouble != NULL && own_pods_is_unready_anew(p, node, a))
+        return NULL;
     return reason != NULL ? PROBLEM(a, SPEAKER_NOT_READY, node, trouble->args[2], trouble->args[3],
                                     after_colon(reason, a))
                           : trouble;

@@ -17,9 +17,13 @@ const struct problem *own_pods_no_speakers(const struct plan *p, struct arena *a
 /* Why the speaker for the node is not ready, as in "its Pod cannot be scheduled (...)". NULL if it
  * has no such Pod, or the reason is not known. */
 const char *own_pods_speaker_reason(const struct plan *p, const char *node, struct arena *a);
-/* Whether that Pod is unready only because it is new. `node` is NULL for any node. */
+/* Whether that Pod is unready only because it is being replaced. `node` is NULL for any node. */
 bool own_pods_is_starting(const struct plan *p, const char *component, const char *node,
                           struct arena *a);
+/* The nodes whose speaker Pod is being replaced, as in a rollout, and has not taken too long. */
+struct string_list own_pods_restarting(const struct plan *p, struct arena *a);
+/* The node is one of these, and its Pod is not ready. Its speaker may run all the same. */
+bool own_pods_is_unready_anew(const struct plan *p, const char *node, struct arena *a);
 /* For speakers with the same reason, which may be NULL. */
 const struct problem *own_pods_speakers_not_ready(const struct plan *p, struct string_list nodes,
                                                   const char *reason, struct arena *a);
@@ -29,5 +33,5 @@ const struct problem *own_pods_speaker_refused(const struct plan *p, struct aren
 /* Why no speaker at all is ready. NULL if one is, or the reason is not known. */
 const struct problem *own_pods_all_speakers_fail(const struct plan *p, struct arena *a);
 
-/* node_reports_trouble, with the reason for a speaker that is not ready. */
+/* node_reports_trouble, with the reason for a speaker that is not ready. NULL during a restart. */
 const struct problem *own_pods_trouble(const struct plan *p, const char *node, struct arena *a);

@@ -581,7 +581,7 @@ static const char *remark_on(const struct plan_steps *h, struct arena *a)
 static void check_services(struct cluster_status *s, const struct plan *p,
                            const struct problem *config_problem)
 {
-    bool is_first_announced = false; /* the first part of the current Service */
+    bool lacks_part = false; /* that is all that is wrong with the current Service */
 
     s->services = arena_calloc(s->arena, p->count, sizeof(*s->services));
     for (size_t i = 0; i < p->count; i++) {
@@ -592,8 +592,8 @@ static void check_services(struct cluster_status *s, const struct plan *p,
         plan_explain_verdict(&h, p, p->allocations[i].service);
         plan_explain_answers(&h, p, &(struct answer_sources){0});
         if (p->allocations[i].service->service.part == 0)
-            is_first_announced = h.announced;
-        else if (h.announced || !is_first_announced)
+            lacks_part = h.problem != NULL && h.problem == h.evidence.why_absent;
+        else if (h.announced || !lacks_part)
             continue; /* the verdict of the first part covers it */
         service = &s->services[s->service_count++];
         *service = (struct service_summary){.name = arena_strdup(s->arena, h.evidence.service),
@@ -602,6 +602,8 @@ static void check_services(struct cluster_status *s, const struct plan *p,
                                             .summary = arena_strdup(s->arena, h.summary)};
         s->doubtful_count += h.state == SERVICE_UNTESTED && !h.is_starting &&
                              (h.cause == CAUSE_NEVER_ANSWERED || h.evidence.doubt != NULL);
+        if (lacks_part && h.announced)
+            continue; /* the problem is listed for that part */
         if (h.state == SERVICE_BROKEN || h.state == SERVICE_DEGRADED)
             add_affected(s, service, root_of(s, p, &h, config_problem), h.problem);
         else if ((remark = remark_on(&h, h.arena)) != NULL)

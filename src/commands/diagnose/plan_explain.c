@@ -739,6 +739,11 @@ static void note_planned(struct plan_steps *h, const struct view *v)
     for (size_t i = (size_t)h->service; i < p->count; i = plan_explained_after(h, p, i)) {
         const struct view part = view_of(p, i, h->arena);
 
+        if (!part.is_announced && h->evidence.absent_part == NULL) {
+            h->evidence.absent_part = object_key_in(h->arena, part.service);
+            h->evidence.why_absent =
+                (part.pending != NULL ? plan_why_pending : plan_why_unannounced)(&part, h->arena);
+        }
         if (part.pending != NULL)
             continue;
         text_add(&how, how.len > 0 ? "; " : "");

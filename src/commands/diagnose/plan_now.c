@@ -19,6 +19,7 @@ struct comparison {
     const char *by; /* "by Layer 2" */
     bool is_known;  /* the reports were read */
     bool is_as_expected;
+    bool has_new_speaker; /* one that is not ready yet reports it, which no plan expects */
     struct string_list expected, reported;
     struct string_list lost;    /* these report it, too, but may be down */
     struct string_list waiting; /* expected to report it, but without an interface to announce on */
@@ -47,14 +48,17 @@ static struct comparison compare(const struct plan *p, enum object_kind kind, co
     c.reported.items = arena_calloc(a, all.count, sizeof(*all.items));
     c.lost.items = arena_calloc(a, all.count, sizeof(*all.items));
     for (size_t i = 0; i < all.count; i++) {
-        struct string_list *to = node_reports_is_lost(&p->reports, all.items[i]) ||
-                                         node_reports_is_stopped(&p->reports, all.items[i])
-                                     ? &c.lost
-                                     : &c.reported;
+        const bool is_new = own_pods_is_unready_anew(p, all.items[i], a);
+        struct string_list *to =
+            node_reports_is_lost(&p->reports, all.items[i]) ||
+                    (node_reports_is_stopped(&p->reports, all.items[i]) && !is_new)
+                ? &c.lost
+                : &c.reported;
 
         to->items[to->count++] = all.items[i];
+        c.has_new_speaker |= is_new;
     }
-    if (p->cfg == NULL)
+    if (p->cfg == NULL || c.has_new_speaker)
         c.expected = c.reported;
     c.is_as_expected = have_all(&c.expected, &c.reported) && have_all(&c.reported, &c.expected);
     return c;
@@ -397,6 +401,10 @@ static void note_nodes(struct plan_steps *h, const struct plan *p, const struct 
         e->lost = first_trouble(p, c->lost, h->arena);
     if (e->why_silent == NULL && c->reported.count == 0 && c->expected.count > 0)
         e->why_silent = why_silent(p, c->expected.items[0], h->arena);
+    /* The successor need not be at fault, because the previous node may be back already. */
+    if (e->why_silent != NULL && e->why_silent->code == PROBLEM_SPEAKER_SILENT && e->lost != NULL &&
+        e->lost->code != PROBLEM_NODE_DOWN)
+        e->why_silent = problem_with(e->lost, e->why_silent->text, h->arena);
     if (outdated == NULL)
         return;
     e->doubt = e->shared = plan_step_problem(h, "now", MARK_ATTENTION, outdated);
@@ -411,14 +419,68 @@ static void suspect_stale_routes(struct plan_steps *h, const struct view *v)
         plan_suspect(h, (struct suspect){.problem = stale, .when = IF_PORT_FAILS});
 }
 
+/* Whether the node would announce the Service with a running speaker, and no other one replaces
+ * it. With the policy Local, another candidate may wait for it. */
+static bool awaits_node(const struct view *v, int node, struct arena *a)
+{
+    const struct decide_world alive = decide_world_alive(&v->plan->world, (size_t)node, a);
+    struct bgp_verdict bgp;
+    struct l2_verdict l2;
+
+    if (v->is_announced && !decide_is_local(v->decided) && !str_eq(v->owner, v->nodes[node]))
+        return false;
+    decide_l2(&alive, v->decided, a, &l2);
+    decide_bgp(&alive, v->decided, a, &bgp);
+    return (l2.eligible_count > 0 && l2.candidates[0].node == (size_t)node) ||
+           (bgp.nodes != NULL && bgp.nodes[node].reason == BGP_OK);
+}
+
+/* The node goes on forwarding, so only the loss of a route stops all clients. */
+static void explain_restart(struct plan_steps *h, const struct view *v)
+{
+    const struct string_list nodes = own_pods_restarting(v->plan, h->arena);
+
+    for (size_t i = 0; v->plan->cfg != NULL && v->pending == NULL && i < nodes.count; i++) {
+        const int node = snapshot_node_index(v->plan->cfg, nodes.items[i]);
+
+        if (node < 0 || !awaits_node(v, node, h->arena))
+            continue;
+        h->evidence.restarting = plan_step_problem(
+            h, "now", MARK_ATTENTION,
+            PROBLEM(h->arena, SPEAKERS_NOT_READY, nodes.items[i],
+                    ", because its Pod is being replaced",
+                    "wait until it runs. To avoid this gap, let another node announce the Service, "
+                    "which with externalTrafficPolicy Local needs a Pod there"));
+        h->evidence.is_routed = v->verdict->pool->bgp_count > 0;
+        h->evidence.doubt = h->evidence.restarting;
+        return;
+    }
+}
+
+static const struct problem *why_unassigned(const struct plan *p, struct arena *a)
+{
+    const struct problem *none = overview_no_controller(p, a);
+
+    return none != NULL ? none : PROBLEM(a, NOT_ASSIGNED);
+}
+
 /* The controller has not yet assigned the planned address. */
 static void explain_unassigned(struct plan_steps *h, const struct plan *p)
 {
-    const struct problem *none = overview_no_controller(p, h->arena);
-
     plan_step_add(h, "now", MARK_BROKEN,
                   "its status has no address: the controller has not assigned it yet");
-    h->evidence.unassigned = none != NULL ? none : PROBLEM(h->arena, NOT_ASSIGNED);
+    h->evidence.unassigned = why_unassigned(p, h->arena);
+}
+
+static void note_unassigned_part(struct plan_steps *h, const struct plan *p)
+{
+    for (size_t i = plan_explained_after(h, p, (size_t)h->service);
+         i < p->count && h->evidence.absent_part == NULL; i = plan_explained_after(h, p, i)) {
+        if (p->allocations[i].service->service.ingress_count > 0)
+            continue;
+        h->evidence.absent_part = object_key_in(h->arena, p->allocations[i].service);
+        h->evidence.why_absent = why_unassigned(p, h->arena);
+    }
 }
 
 const char *plan_foreign_address(const struct plan *p, size_t service)
@@ -481,6 +543,8 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
     }
     if (h->evidence.has_node_ips || explain_rival(h, v))
         return; /* speakers report nothing about it */
+    if (p->is_listed[OBJ_SERVICE])
+        note_unassigned_part(h, p);
     owners = owners_of(v, first, h->arena);
     l2 = compare(p, OBJ_SERVICE_L2_STATUS, "by Layer 2", m, owners, h->arena);
     l2.waiting = waiting_among(owners, v, first, h->arena);
@@ -492,8 +556,13 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
                              arena_printf(h->arena, "%zu nodes report that they announce by BGP",
                                           bgp.reported.count));
     if (l2.is_known && bgp.is_known &&
-        (p->cfg == NULL || !l2.is_as_expected || !bgp.is_as_expected))
+        (p->cfg == NULL || !l2.is_as_expected || !bgp.is_as_expected || l2.has_new_speaker ||
+         bgp.has_new_speaker))
         note_reported(h, &l2, &bgp);
+    if (l2.has_new_speaker || bgp.has_new_speaker)
+        h->evidence.no_announcer = NULL;
+    if (l2.is_known && bgp.is_known && l2.reported.count + bgp.reported.count == 0)
+        explain_restart(h, v);
     split = v->l2 != NULL ? overview_gossip_failure(p, h->arena) : NULL;
     if (split != NULL &&
         (split->code == PROBLEM_GOSSIP_KEYS || (l2.reported.count > 0 && !l2.is_as_expected)))

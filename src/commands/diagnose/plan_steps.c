@@ -117,8 +117,7 @@ void plan_steps_conclude(struct plan_steps *h)
 
 bool plan_steps_fail(const struct plan_steps *h)
 {
-    return (!h->announced && h->evidence.foreign == NULL) || h->state == SERVICE_DEGRADED ||
-           h->state == SERVICE_BROKEN;
+    return (h->is_in_doubt && h->evidence.foreign == NULL) || h->state >= SERVICE_IDLE;
 }
 
 void plan_steps_done(struct plan_steps *h)

@@ -75,7 +75,7 @@ static bool is_announced(const struct evidence *e)
     if (e->obstacle != NULL || e->unassigned != NULL || e->unhealthy != NULL ||
         (e->no_session != NULL && e->needs_session))
         return false;
-    if (e->lacks_endpoints) /* a report is then out of date */
+    if (e->lacks_endpoints || e->restarting != NULL) /* a report or a probe is then out of date */
         return false;
     if (is_unreported(e)) /* its speaker may not reach the API server */
         return result_with(e, CAUSE_ACCEPTED) != NULL;
@@ -110,6 +110,13 @@ static struct service_verdict unannounced(const struct evidence *e, struct arena
         return broken(e, " is not announced yet", e->waiting, a);
     if (e->no_session != NULL && e->needs_session)
         return broken(e, " is not announced", e->no_session, a);
+    if (e->restarting != NULL && e->is_routed)
+        return broken(e, " is not announced", e->restarting, a);
+    if (e->restarting != NULL)
+        return stated(e, SERVICE_UNTESTED,
+                      " is not announced for a moment, so only clients that already know the "
+                      "node's MAC address reach it",
+                      e->restarting, a);
     if (is_unreported(e))
         return broken(e, " is not announced, though it should be",
                       e->why_silent != NULL ? e->why_silent : PROBLEM(a, NOT_REPORTED), a);
@@ -451,6 +458,10 @@ struct service_verdict verdict_of(const struct evidence *e, struct arena *a)
         v.cause = CAUSE_HELD;
     } else if (is_announced(e)) {
         v = announced(e, worst, a);
+        if (v.state < SERVICE_DEGRADED && e->absent_part != NULL)
+            v = stated(e, SERVICE_DEGRADED,
+                       arena_printf(a, " is announced, but %s is not", e->absent_part),
+                       e->why_absent, a);
         v.announced = true;
         v.cause = worst != NULL ? worst->finding.cause : CAUSE_NOT_PROBED;
     } else {

@@ -36,11 +36,13 @@ struct evidence {
     const struct problem *no_announcer; /* why no node is eligible */
     const struct problem *unassigned;   /* the controller has not written the IP */
     const struct problem *outside;      /* the cause if packets are lost: setup_outside */
-    const char *planned;                /* "192.0.2.1 by oak on Layer 2" */
-    bool has_node_ips;                  /* `planned` is then "oak, elm" */
-    const char *source_ranges;          /* "192.0.2.0/24" */
-    const char *ignored;                /* a misspelled annotation */
-    const char *other_protocol;         /* of a port that probes cannot test: "UDP" */
+    const char *absent_part;            /* a further IP that is not announced: "default/web#2" */
+    const struct problem *why_absent;
+    const char *planned;        /* "192.0.2.1 by oak on Layer 2" */
+    bool has_node_ips;          /* `planned` is then "oak, elm" */
+    const char *source_ranges;  /* "192.0.2.0/24" */
+    const char *ignored;        /* a misspelled annotation */
+    const char *other_protocol; /* of a port that probes cannot test: "UDP" */
 
     /* From its Pods and their nodes. */
     const struct problem *starting;       /* a published endpoint does not serve */
@@ -64,6 +66,8 @@ struct evidence {
     /* From the speakers. */
     const char *reported;             /* "by Layer 2 from oak"; "": by no node; NULL: as planned */
     const struct problem *why_silent; /* why no speaker reports it */
+    const struct problem *restarting; /* the speaker that should report it is being replaced */
+    bool is_routed;                   /* with it: a BGPAdvertisement covers its pool */
     const struct problem *split;      /* why gossip fails between running speakers */
     const struct problem *lost;       /* what has happened to the node that announced it */
     const struct problem *no_session; /* why no BGP route is sent */
