@@ -2,6 +2,7 @@
 #include "api_client.h"
 
 #include "api_server.h"
+#include "ask_view.h"
 #include "kube/kube_client_int.h"
 
 #include <errno.h>
@@ -82,9 +83,9 @@ bool api_server_is_reachable(int host)
     return !is_silent(host);
 }
 
-static int64_t usual_delay(void)
+static int64_t usual_delay(const struct call *c)
 {
-    return chance_between(200 * NS_PER_US, MS(2));
+    return c->client->process->is_command ? 0 : chance_between(200 * NS_PER_US, MS(2));
 }
 
 /* --- responses --- */
@@ -117,9 +118,11 @@ static void respond(struct call *c, struct chunk chunk)
     c->client->is_idle = false;
     k->is_late = c->is_watching && clock_now() < f->lag_until &&
                  (f->lag_kind < 0 || f->lag_kind == c->target.kind);
-    k->at += clock_now() + usual_delay() + (k->is_late ? f->lag : 0);
+    k->at += clock_now() + usual_delay(c) + (k->is_late ? f->lag : 0);
     k->at = c->last_at = later_of(k->at, c->last_at);
-    if (STAILQ_EMPTY(&c->chunks))
+    if (c->client->process->is_command)
+        event_active(&c->ready, EV_READ, 0);
+    else if (STAILQ_EMPTY(&c->chunks))
         alarm_set(&c->alarm, k->at);
     STAILQ_INSERT_TAIL(&c->chunks, k, link);
 }
@@ -318,7 +321,12 @@ struct kube_call *kube_call_start(struct kube_client *client, const struct kube_
         c->client->kinds |= 1U << c->target.kind;
         c->client->lost[c->target.kind] -= c->client->lost[c->target.kind] > 0;
     }
-    alarm_set(&c->alarm, clock_now() + usual_delay());
+    if (c->client->process->is_command) {
+        c->target.object_at = view_at;
+        serve(c);
+    } else {
+        alarm_set(&c->alarm, clock_now() + usual_delay(c));
+    }
     return (struct kube_call *)c;
 }
 
@@ -346,6 +354,7 @@ int __wrap_kube_config_load(struct kube_config **ret, const struct kube_environm
 {
     (void)env, (void)err;
     *ret = xcalloc(1, sizeof(**ret));
+    (*ret)->host = "simulation";
     return 0;
 }
 

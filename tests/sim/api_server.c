@@ -56,7 +56,8 @@ static void parse_query(struct api_target *t, char *query)
 
 struct api_target api_target_parse(const struct kube_request *q, struct arena *a)
 {
-    struct api_target t = {.namespace = "", .fields = "", .labels = "", .version = ""};
+    struct api_target t = {
+        .namespace = "", .fields = "", .labels = "", .version = "", .object_at = api_at};
     char *query = arena_strdup(a, q->path + 1), *rest = strsep(&query, "?");
     const char *parts[SEGMENTS_MAX];
     size_t at;
@@ -150,7 +151,7 @@ static unsigned list(struct text *body, const struct api_target *t)
     }
     text_printf(body, "{\"kind\":\"List\",\"metadata\":{\"resourceVersion\":\"%zu\"},\"items\":[",
                 api_version());
-    for (size_t i = 0; (o = api_at(t->kind, i)) != NULL; i++) {
+    for (size_t i = 0; (o = t->object_at(t->kind, i)) != NULL; i++) {
         if (!matches(t, o))
             continue;
         text_add(body, comma);
@@ -189,7 +190,7 @@ bool api_watch_begin(struct text *body, const struct api_target *t, size_t compa
     const struct api_object *o;
 
     if (t->sends_initial_events) {
-        for (size_t i = 0; (o = api_at(t->kind, i)) != NULL; i++)
+        for (size_t i = 0; (o = t->object_at(t->kind, i)) != NULL; i++)
             api_watch_event(body, t, &(struct api_change){.after = o, .last = o});
         text_printf(body,
                     "{\"type\":\"BOOKMARK\",\"object\":{\"metadata\":{\"resourceVersion\":\"%zu\","

@@ -16,7 +16,8 @@ struct api_target {
     const char *namespace, *name, *subresource;
     const char *fields, *labels, *version;
     bool is_watch, sends_initial_events;
-    enum api_form form; /* of lists and watches */
+    enum api_form form;                                            /* of lists and watches */
+    const struct api_object *(*object_at)(int kind, size_t index); /* for these; usually api_at */
 };
 
 struct api_target api_target_parse(const struct kube_request *q, struct arena *a);

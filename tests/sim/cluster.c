@@ -22,8 +22,9 @@ struct member {
     struct alarm back, grace;
     bool is_stopped, renumbers;
     int64_t duration; /* from the end of a terminated process to the start of the next */
-    unsigned pods;    /* so far */
-    char *pod;        /* NULL: none */
+    struct host_past past;
+    unsigned pods; /* so far */
+    char *pod;     /* NULL: none */
 };
 
 static struct {
@@ -54,6 +55,16 @@ struct process *cluster_process(int host)
 bool cluster_is_stopped(int host)
 {
     return cluster.members[host].is_stopped;
+}
+
+struct host_past cluster_past(int host)
+{
+    return cluster.members[host].past;
+}
+
+bool cluster_awaits_pod(int host)
+{
+    return cluster.members[host].pods > 0 && cluster.members[host].pod == NULL;
 }
 
 static bool is_speaker(const struct member *m)
@@ -166,6 +177,10 @@ static void on_ended(struct process *p)
 
     TRACE(TRACE_EFFECTS, p->options.name, "%s", p->was_killed ? "is killed" : "has ended");
     m->process = NULL;
+    m->past.ended_at = clock_now();
+    m->past.way = p->is_leaving                   ? STOP_TERM
+                  : network_host(m->host)->is_off ? STOP_CRASH
+                                                  : STOP_KILL;
     alarm_clear(&m->grace);
     sockets_close_all(p);
     api_client_forget(p);
@@ -227,6 +242,7 @@ void cluster_stop(int host, enum stop_way way, int64_t duration, bool renumbers)
     struct member *m = &cluster.members[host];
 
     m->is_stopped = true;
+    m->past.stopped_at = clock_now();
     m->duration = duration;
     m->renumbers = renumbers && way == STOP_CRASH && is_speaker(m);
     if (way != STOP_TERM)

@@ -35,6 +35,15 @@ const struct cluster_shape *cluster_shape(void);
 struct process *cluster_process(int host); /* NULL: none, or it has ended */
 bool cluster_is_stopped(int host);         /* by cluster_stop, and not back yet */
 
+/* The past of a host. A time is 0 if that has not happened. */
+struct host_past {
+    int64_t stopped_at; /* by cluster_stop */
+    int64_t ended_at;   /* its last process */
+    enum stop_way way;  /* in which that one has ended */
+};
+struct host_past cluster_past(int host);
+bool cluster_awaits_pod(int host); /* its Pod was deleted, and the next one has not started */
+
 /* For that long. `renumbers`: a crashed node returns with other addresses. */
 void cluster_stop(int host, enum stop_way way, int64_t duration, bool renumbers);
 

@@ -145,7 +145,10 @@ int event_add(struct event *e, const struct timeval *after)
             deactivate(w);
         w->interval = (w->what & EV_PERSIST) != 0 ? ns : -1;
         /* A real clock advances while a process waits for a deadline that is due. */
-        alarm_set(&w->timeout, clock_now() + later_of(ns, NS_PER_US));
+        if (ns == 0 && w->base->process->is_command)
+            activate(w, EV_TIMEOUT);
+        else
+            alarm_set(&w->timeout, clock_now() + later_of(ns, NS_PER_US));
     }
     if ((w->what & EV_SIGNAL) != 0) {
         w->base->signals[w->fd] = w;
@@ -270,6 +273,11 @@ struct event_base *loop_new(void)
     return base;
 }
 
+struct event_base *event_base_new(void)
+{
+    return loop_new();
+}
+
 void event_base_free(struct event_base *base)
 {
     clock_forget(base->process);
@@ -282,7 +290,10 @@ int event_base_loop(struct event_base *base, int flags)
     assert((flags & ~EVLOOP_ONCE) == 0);
     base->is_once = flags != 0;
     base->got_break = base->got_exit = false;
-    process_wait();
+    if (!base->process->is_command)
+        process_wait();
+    else if (!run(&base->loop))
+        verdict_fail("D1-hangs", "%s waits, but has all responses", base->process->options.name);
     return 0;
 }
 

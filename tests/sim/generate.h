@@ -18,4 +18,7 @@ struct generate_options {
 void script_generate(struct script *h, uint64_t seed, size_t steps,
                      const struct generate_options *options);
 
+/* A healthy cluster, then one fault or rollout, with steps `ask` at random times. */
+void script_generate_incident(struct script *h, uint64_t seed);
+
 void kinds_print(FILE *to);

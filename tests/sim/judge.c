@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keeps track of the circumstances, and calls the parts of the judge. */
 #include "forwarding.h"
+#include "judge_diagnosis.h"
 #include "judge_int.h"
 
 #include "api_client.h"
 #include "cluster.h"
+#include "outages.h"
 #include "proxy.h"
 #include "verdict.h"
 
@@ -32,7 +34,7 @@ static struct {
     int64_t failed_at;        /* the last failure or return of any node */
     bool is_stuck, is_edited; /* speakers do not take the configuration; it was edited since */
     int64_t configured_at;    /* the last change of the configuration */
-    bool is_at_rest;
+    bool is_at_rest, asks;
     unsigned outages;
     unsigned was_healthy; /* at the last look */
 } judge;
@@ -297,6 +299,8 @@ static void on_tick(struct alarm *a)
 
     look();
     judge.is_at_rest = addresses_look();
+    if (judge.asks)
+        diagnosis_look(&judge.now, judge.is_at_rest);
     v->looks++;
     v->looks_split += clock_now() < judge.now.split_until;
     v->looks_blind += clock_now() < judge.now.split_until + AFTER_SPLIT_NS ||
@@ -309,6 +313,8 @@ static void on_wire(struct address *a)
 {
     look_around();
     announcing_look(&judge.now, a);
+    if (judge.asks)
+        outages_look();
 }
 
 static bool lacks_a_pool(const struct facts *f)
@@ -362,6 +368,8 @@ static void on_change(const struct api_change *c)
 void judge_on_step(const struct step *s)
 {
     liveness_on_step(&judge.now, s);
+    if (judge.asks)
+        diagnosis_on_step(s);
     judge.is_at_rest = false;
     addresses_on_step();
 }
@@ -426,8 +434,15 @@ bool judge_is_settled(void)
            clock_now() > c->split_until + AFTER_SPLIT_NS;
 }
 
-void judge_start(void)
+void judge_ask(void)
 {
+    if (judge.asks)
+        diagnosis_ask(&judge.now);
+}
+
+void judge_start(bool asks)
+{
+    judge.asks = asks;
     judge.before = *facts();
     judge.failed_at = LONG_AGO;
     judge.now.split_until = judge.now.unclear_until = judge.now.renumbered_at = LONG_AGO;

@@ -30,10 +30,11 @@
     "  --kinds LIST   only these kinds of steps, or all but these; \"help\" lists them\n"          \
     "  --always LIST  these kinds of steps in every history, not only in some\n"                   \
     "  --dense        few Services and sorts of steps in each history, and more races\n"           \
+    "  --incidents    a healthy cluster with one fault or rollout in each history\n"               \
     "  --keep-going   goes on after a violation, and shrinks only the first of each rule\n"        \
     "  --no-shrink    only reports violations\n"                                                   \
     "  --shrink       shrinks files, too\n"                                                        \
-    "  --twice        runs each history twice, and fails if the effects differ\n"                  \
+    "  --twice        runs each history again without asking, and fails if the effects differ\n"   \
     "  --print        prints the histories instead of running them\n"                              \
     "  --client       prints what a client experienced in each history, as JSON\n"                 \
     "  -v, -vv, -vvv  traces effects; also logs; also debug logs and writes\n"
@@ -44,13 +45,13 @@ struct options {
     int64_t seed, count, seconds, jobs, steps;
     struct generate_options generate;
     struct run_options run;
-    bool keeps_going, shrinks, never_shrinks, runs_twice, prints, measures;
+    bool keeps_going, shrinks, never_shrinks, runs_twice, prints, measures, has_incidents;
 };
 
 /* Shared by the jobs. */
 struct tally {
     _Atomic int64_t begun, histories, failures, steps, simulated_s;
-    _Atomic uint64_t looks, looks_split, looks_blind, rests, moves;
+    _Atomic uint64_t looks, looks_split, looks_blind, rests, moves, applied[APPLIED_KINDS];
     _Atomic size_t failed_seed_count;
     int64_t failed_seeds[SEEDS_MAX]; /* the first ones */
     _Atomic bool is_locked;
@@ -99,6 +100,8 @@ static void add_to_tally(struct tally *t, const struct verdict *v)
     t->looks_blind += v->looks_blind;
     t->rests += v->rests;
     t->moves += v->moves;
+    for (int i = 0; i < APPLIED_KINDS; i++)
+        t->applied[i] += v->applied[i];
 }
 
 static void print_verdict(const char *name, const struct verdict *v)
@@ -112,8 +115,10 @@ static bool judge(struct script *h, const char *name, bool shrinks, const struct
                   struct tally *t)
 {
     struct verdict v = script_run(h, &o->run);
+    struct run_options again = o->run;
 
-    if (o->runs_twice && str_empty(v.rule) && script_run(h, &o->run).digest != v.digest)
+    again.never_asks = true;
+    if (o->runs_twice && str_empty(v.rule) && script_run(h, &again).digest != v.digest)
         v = (struct verdict){.rule = "process-differs",
                              .text = "the second run has other effects",
                              .steps = v.steps};
@@ -153,7 +158,10 @@ static void run_seeds(const struct options *o, struct tally *t, double end)
 
         if (o->count > 0 && number >= o->count)
             break;
-        script_generate(&h, (uint64_t)seed, (size_t)o->steps, &o->generate);
+        if (o->has_incidents)
+            script_generate_incident(&h, (uint64_t)seed);
+        else
+            script_generate(&h, (uint64_t)seed, (size_t)o->steps, &o->generate);
         if (o->prints)
             script_print(&h, stdout);
         else if (!judge(&h, arena_printf(h.arena, "seed %" PRId64, seed),
@@ -216,6 +224,25 @@ static double share(uint64_t part, uint64_t whole)
     return whole > 0 ? 100.0 * (double)part / (double)whole : 0;
 }
 
+static void print_applied(const struct tally *t)
+{
+    static const char *const names[APPLIED_KINDS] = {
+        [APPLIED_ASK] = "D1",
+        [APPLIED_NO_IP] = "D2 without an IP",
+        [APPLIED_OUTAGE] = "D2 without a failure",
+        [APPLIED_FAULT_OUTAGE] = "D2 after a failure",
+        [APPLIED_HEALTHY] = "D3 at rest",
+        [APPLIED_ROLLOUT] = "D3 in a rollout",
+        [APPLIED_SERVED] = "D3 for one Service",
+        [APPLIED_BLAME] = "D4",
+        [APPLIED_AGREE] = "D5",
+    };
+
+    for (int i = 0; t->applied[APPLIED_ASK] > 0 && i < APPLIED_KINDS; i++)
+        printf("%s%s %" PRIu64 "%s", i == 0 ? "times that a rule applied: " : "", names[i],
+               (uint64_t)t->applied[i], i + 1 < APPLIED_KINDS ? ", " : "\n");
+}
+
 static void print_tally(const struct tally *t, double seconds)
 {
     struct rusage u;
@@ -230,6 +257,7 @@ static void print_tally(const struct tally *t, double seconds)
            " moves; time with an excuse for N1: %.0f%%, for some gap: %.0f%%\n",
            (int64_t)t->steps, (int64_t)t->simulated_s, (uint64_t)t->rests, (uint64_t)t->moves,
            share(t->looks_split, t->looks), share(t->looks_blind, t->looks));
+    print_applied(t);
     printf("%" PRId64 " histories in %.1f s, %.1f a second, %.1f ms of CPU each: %" PRId64
            " failed",
            (int64_t)t->histories, seconds, (double)t->histories / seconds,
@@ -252,23 +280,15 @@ static bool parse_number(int64_t *ret, const char *text)
 static bool parse_options(struct options *o, int argc, char **argv)
 {
     static const struct option all[] = {
-        {"seed", required_argument, NULL, 0},
-        {"count", required_argument, NULL, 0},
-        {"seconds", required_argument, NULL, 0},
-        {"jobs", required_argument, NULL, 0},
-        {"steps", required_argument, NULL, 0},
-        {"checks", required_argument, NULL, 'c'},
-        {"kinds", required_argument, NULL, 'k'},
-        {"always", required_argument, NULL, 'a'},
-        {"keep-going", no_argument, NULL, 'g'},
-        {"shrink", no_argument, NULL, 's'},
-        {"no-shrink", no_argument, NULL, 'n'},
-        {"client", no_argument, NULL, 'm'},
-        {"twice", no_argument, NULL, 't'},
-        {"print", no_argument, NULL, 'p'},
-        {"dense", no_argument, NULL, 'd'},
-        {"help", no_argument, NULL, '?'},
-        {0},
+        {"seed", required_argument, NULL, 0},    {"count", required_argument, NULL, 0},
+        {"seconds", required_argument, NULL, 0}, {"jobs", required_argument, NULL, 0},
+        {"steps", required_argument, NULL, 0},   {"checks", required_argument, NULL, 'c'},
+        {"kinds", required_argument, NULL, 'k'}, {"always", required_argument, NULL, 'a'},
+        {"keep-going", no_argument, NULL, 'g'},  {"shrink", no_argument, NULL, 's'},
+        {"no-shrink", no_argument, NULL, 'n'},   {"client", no_argument, NULL, 'm'},
+        {"twice", no_argument, NULL, 't'},       {"print", no_argument, NULL, 'p'},
+        {"dense", no_argument, NULL, 'd'},       {"incidents", no_argument, NULL, 'i'},
+        {"help", no_argument, NULL, '?'},        {0},
     };
     int64_t *const numbers[] = {&o->seed, &o->count, &o->seconds, &o->jobs, &o->steps};
 
@@ -286,6 +306,7 @@ static bool parse_options(struct options *o, int argc, char **argv)
         o->measures |= c == 'm';
         o->runs_twice |= c == 't';
         o->prints |= c == 'p';
+        o->has_incidents |= c == 'i';
     }
     if (o->count == 0 && o->seconds == 0)
         o->count = 1;

@@ -3,7 +3,7 @@
 sim_wrapped = ['accept4', 'bind', 'clock_gettime', 'close', 'connect', 'exit', 'getrandom', 'getsockname', 'getsockopt', 'listen',
   'malloc_trim', 'recv', '__recv_chk', 'recvfrom', '__recvfrom_chk', 'recvmmsg', 'sendmsg', 'sendto', 'setsockopt', 'shutdown', 'socket', 'time',
   'held_addresses_list', 'http_port_is_taken', 'kube_config_load', 'rules_process_start', 'json_deep_copy', 'json_dumps', 'json_loadb',
-  'value_parse_json']
+  'value_parse_json', 'log_set_level', 'own_connection_try', 'posix_spawnp']
 
 sim = executable('sim',
   files(
@@ -11,6 +11,8 @@ sim = executable('sim',
     'api_nodes.c',
     'api_server.c',
     'api_store.c',
+    'ask.c',
+    'ask_view.c',
     'client.c',
     'clock.c',
     'cluster.c',
@@ -24,9 +26,12 @@ sim = executable('sim',
     'faults.c',
     'forwarding.c',
     'generate.c',
+    'generate_incident.c',
+    'incidents.c',
     'judge.c',
     'judge_addresses.c',
     'judge_announcing.c',
+    'judge_diagnosis.c',
     'judge_kept.c', 'judge_filters.c',
     'judge_liveness.c',
     'judge_sharing.c',
@@ -34,6 +39,7 @@ sim = executable('sim',
     'lan.c',
     'main.c',
     'network.c',
+    'outages.c',
     'owners.c',
     'process.c',
     'proxy.c',
@@ -48,15 +54,16 @@ sim = executable('sim',
   sanitized ? [] : files('fast_heap.c'),
   include_directories: include_directories('../lab'),
   link_args: ['-Wl,--wrap=' + ',--wrap='.join(sim_wrapped)],
-  dependencies: [controller, speaker])
+  dependencies: [controller, speaker, web])
 
 # A history takes twenty times as long with sanitizers.
 test('sim/addresses', sim, args: ['--count', sanitized ? '4' : '40', '--checks', 'A'], suite: 'sim', timeout: 300)
 test('sim/all_rules', sim, args: ['--seed', '101', '--count', sanitized ? '4' : '50',
   '--kinds', '-pair,large,uneven,separate,freeze,reboot,minutes,single,calm,forwarding,unforwarded,published,backends,host-ips,router'],
   suite: 'sim', timeout: 300)
-test('sim/same_twice', sim, args: ['--seed', '35', '--count', sanitized ? '1' : '6', '--checks', 'process', '--twice'], suite: 'sim',
+test('sim/same_twice', sim, args: ['--seed', '35', '--count', sanitized ? '1' : '6', '--checks', 'D1', '--twice'], suite: 'sim',
   timeout: 300)
+test('sim/incidents', sim, args: ['--incidents', '--count', sanitized ? '6' : '300', '--checks', 'D'], suite: 'sim', timeout: 300)
 test('sim/node_ips', sim, args: ['--count', sanitized ? '2' : '12', '--checks', 'A', '--always', 'host-ips'], suite: 'sim', timeout: 300)
 test('sim/sharing', sim, args: ['--seed', '7000000', '--count', sanitized ? '1' : '10', '--dense', '--always', 'backends,local,calm,endpoints'],
   suite: 'sim', timeout: 300)

@@ -190,6 +190,20 @@ struct process *process_start(const struct process_options *options)
     return p;
 }
 
+int process_run_command(const struct process_options *options)
+{
+    struct process p = {.options = *options, .is_command = true};
+    int argc = 0, status;
+
+    assert(scheduler.current == NULL);
+    while (options->argv[argc] != NULL)
+        argc++;
+    scheduler.current = &p;
+    status = options->main(argc, options->argv);
+    scheduler.current = NULL;
+    return status;
+}
+
 bool process_runs(const struct process *p)
 {
     return p != NULL && p->state == PROCESS_RUNS;

@@ -35,7 +35,8 @@ struct process {
     enum process_state state;
     bool is_leaving; /* it got SIGTERM */
     bool was_killed;
-    int status; /* of its exit */
+    bool is_command; /* see process_run_command */
+    int status;      /* of its exit */
     int64_t started;
     uint64_t random;
     struct process_loop *loop; /* NULL: none */
@@ -61,6 +62,10 @@ void process_wake(struct process *p); /* its loop has something to run */
 void process_wait(void);              /* returns when `run` of the loop returns true */
 void process_turn(struct process *p); /* runs it now, without a call of `ran` */
 _Noreturn void process_exit(int status);
+
+/* Runs `main` to its end, and returns its exit status. No time passes, and no other process runs.
+ * The API server responds at once, and the chance of the history is not used. */
+int process_run_command(const struct process_options *options);
 
 /* Lets time pass, and runs all processes meanwhile. */
 void processes_run_until(int64_t until);

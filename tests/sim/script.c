@@ -125,7 +125,9 @@ static void perform(const struct step *s)
     processes_run_until(clock_now() + s->delay);
     TRACE(TRACE_EFFECTS, "step", "%s", line);
     verdict_get()->steps++;
-    if (str_eq(s->verb, "wait"))
+    if (str_eq(s->verb, "ask"))
+        judge_ask();
+    if (str_eq(s->verb, "wait") || str_eq(s->verb, "ask"))
         return;
     judge_on_step(s);
     if (!fault_apply(s) && !owners_apply(s) && !edit_apply(s))
@@ -143,15 +145,28 @@ static void settle(void)
     if (facts()->is_valid && !judge_is_settled())
         verdict_fail("A4-restless", "the cluster does not come to rest");
     processes_run_until(clock_now() + LAST_LOOK_NS);
+    judge_ask();
 }
 
-static void start(const struct script *h)
+static bool counts_diagnosis(void)
+{
+    static const char *const rules[] = {"D1-crashes", "D2-unnamed", "D3-alarm", "D4-blame",
+                                        "D5-differs"};
+
+    for (size_t i = 0; i < ARRAY_SIZE(rules); i++) {
+        if (verdict_counts(rules[i]))
+            return true;
+    }
+    return false;
+}
+
+static void start(const struct script *h, const struct run_options *options)
 {
     clock_start(h->shape.seed);
     network_start(h->shape.nodes, &h->shape.topology);
     router_start();
     api_clients_start();
-    judge_start();
+    judge_start(counts_diagnosis() && !options->never_asks);
     cluster_start(&h->shape, judge_on_host);
     edits_start(h->shape.nodes);
     processes_run_until(WARM_UP_NS);
@@ -176,7 +191,7 @@ void script_advance(const struct script *h, size_t count, const struct run_optio
         verdict_start(xcalloc(1, sizeof(struct verdict)), options->checks);
     if (clock_now() == 0) {
         prepare_child(options);
-        start(h);
+        start(h, options);
     }
     while (verdict_get()->steps < count)
         perform(&h->steps[verdict_get()->steps]);
@@ -213,8 +228,9 @@ struct verdict script_run(const struct script *h, const struct run_options *opti
     v = *shared;
     (void)munmap(shared, sizeof(*shared));
     if (status != 0) {
-        (void)snprintf(v.rule, sizeof(v.rule), "process-crashes");
-        (void)snprintf(v.text, sizeof(v.text), "%s",
+        (void)snprintf(v.rule, sizeof(v.rule), "%s",
+                       str_empty(v.command) ? "process-crashes" : "D1-crashes");
+        (void)snprintf(v.text, sizeof(v.text), "%s%s%s", v.command, *v.command != '\0' ? ": " : "",
                        WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "a sanitizer's report");
     }
     return v;

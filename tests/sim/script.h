@@ -26,8 +26,9 @@ void script_print(const struct script *h, FILE *to);
 struct run_options {
     const char *checks; /* as in verdict_start */
     enum trace_level level;
-    bool is_quiet; /* discards what a crash prints */
-    int64_t until; /* not 0: the history ends at that time, if it has not before */
+    bool is_quiet;   /* discards what a crash prints */
+    bool never_asks; /* runs no command of the diagnosis, whatever `checks` says */
+    int64_t until;   /* not 0: the history ends at that time, if it has not before */
 };
 
 /* Runs it in a child process. */

@@ -10,6 +10,20 @@
 
 enum { RULE_MAX = 32, VERDICT_TEXT_MAX = 400 };
 
+/* How often the commands were asked, and how often each part of the rules D1 to D5 applied. */
+enum applied {
+    APPLIED_ASK,
+    APPLIED_NO_IP,
+    APPLIED_OUTAGE,
+    APPLIED_FAULT_OUTAGE,
+    APPLIED_HEALTHY,
+    APPLIED_ROLLOUT,
+    APPLIED_SERVED,
+    APPLIED_BLAME,
+    APPLIED_AGREE,
+    APPLIED_KINDS,
+};
+
 /* In memory that is shared with the parent process. */
 struct verdict {
     char rule[RULE_MAX]; /* "N1-two-owners"; "": no violation */
@@ -20,6 +34,8 @@ struct verdict {
     uint64_t looks, looks_split; /* of the judge; those at which N1 was excused */
     uint64_t looks_blind;        /* those at which a gap was excused for some address */
     uint64_t rests, moves;       /* of the controller; of addresses between nodes */
+    uint64_t applied[APPLIED_KINDS];
+    char command[RULE_MAX]; /* that is running; else "" */
     struct client_result client;
 };
 

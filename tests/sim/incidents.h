@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the steps of a history have done lately: failures, rollouts and edits. */
+#pragma once
+
+#include "step.h"
+
+#include <stdbool.h>
+
+struct incidents {
+    int64_t failed_until; /* the end of all failures so far */
+    int64_t rolled_until; /* the last speaker of a rollout is Ready */
+    int64_t edited_at;    /* anything but endpoints */
+    int64_t moved_at;     /* endpoints */
+    /* The only step since the cluster was healthy, or NULL. */
+    const struct step *single;
+};
+
+/* `is_healthy`: the cluster had no fault just before the step. */
+void incidents_on_step(const struct step *s, bool is_healthy);
+const struct incidents *incidents(void);

@@ -1,0 +1,403 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The rules D2 to D5 of bounds.h, and the moments at which the commands are asked. */
+#include "judge_diagnosis.h"
+#include "judge_int.h"
+
+#include "api_client.h"
+#include "ask.h"
+#include "ask_view.h"
+#include "base/random.h"
+#include "base/text.h"
+#include "cluster.h"
+#include "incidents.h"
+#include "outages.h"
+#include "verdict.h"
+
+#include <string.h>
+
+enum { ASKED_STEPS = 8 }; /* one of so many steps is followed by a question, or by one at rest */
+
+static struct {
+    const struct circumstances *now;
+    bool awaits_rest;
+    bool was_overdue[SERVICES];
+    int64_t muted_at; /* the last time that a speaker on the LAN lacked the API server */
+} state = {.muted_at = LONG_AGO};
+
+static void count(enum applied what)
+{
+    verdict_get()->applied[what]++;
+}
+
+static const struct service_facts *service_at(int i)
+{
+    return facts()->services[i].object != NULL ? &facts()->services[i] : NULL;
+}
+
+/* --- the answers --- */
+
+/* A part of a Service has a name like "shop/s0#2". */
+static bool is_about(const char *name, int service)
+{
+    const struct service_key key = service_key(service);
+
+    return strncmp(name, key.s, strlen(key.s)) == 0;
+}
+
+/* The problem of `status` that lists the Service, or NULL. */
+static const json_t *cause_with(const struct answers *a, int service)
+{
+    const json_t *cause, *name;
+    size_t i, k;
+
+    json_array_foreach(json_at(a->status.json, "causes"), i, cause)
+    {
+        json_array_foreach(json_at(cause, "services"), k, name)
+        {
+            if (is_about(json_string_value(name), service))
+                return cause;
+        }
+    }
+    return NULL;
+}
+
+static const json_t *first_cause(const struct answers *a)
+{
+    return json_array_get(json_at(a->status.json, "causes"), 0);
+}
+
+static const json_t *summary_of(const struct answers *a, int service)
+{
+    const json_t *summary;
+    size_t i;
+
+    json_array_foreach(json_at(a->status.json, "services"), i, summary)
+    {
+        if (str_eq(json_text_at(summary, "service"), service_key(service).s))
+            return summary;
+    }
+    return NULL;
+}
+
+/* Probes that have never been answered may only be filtered, so `status` asks for a test. */
+static bool has_probe_note(const struct answers *a, int service)
+{
+    const json_t *note;
+    size_t i;
+
+    json_array_foreach(json_at(a->status.json, "notes"), i, note)
+    {
+        if (is_about(json_string_value(note), service) &&
+            strstr(json_string_value(note), "does not respond to probes") != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* --- the truth --- */
+
+static bool is_calm(void)
+{
+    return clock_now() > incidents()->failed_until + CALM_NS && state.now->doubted == 0;
+}
+
+static bool is_in_rollout(void)
+{
+    return clock_now() < incidents()->rolled_until + SETTLE_NS;
+}
+
+static bool is_served(int service)
+{
+    return outage_of(service).served_for >= SETTLE_NS && outage_of(service).moved_ago >= WRITE_NS;
+}
+
+/* Nothing has failed lately, the configuration is valid, and no edit is under way. */
+static bool is_undisturbed(void)
+{
+    return is_calm() && state.now->is_configured &&
+           clock_now() >= incidents()->edited_at + SETTLE_NS;
+}
+
+static bool is_healthy(void)
+{
+    for (int i = 0; i < SERVICES; i++) {
+        if (service_at(i) != NULL && !is_served(i))
+            return false;
+    }
+    return is_undisturbed() && facts()->existing == NODE_BIT(cluster_shape()->nodes) - 1;
+}
+
+/* --- D2: an outage is named --- */
+
+static bool has_monitor_off(const struct api_object *o)
+{
+    return o != NULL && str_eq(json_annotation(o->json, ANNOTATION_MONITOR), MONITOR_OFF);
+}
+
+static bool is_overdue(int service)
+{
+    const struct outage o = outage_of(service);
+    const int pool = pool_of_address(o.ip);
+
+    if (o.lacks_ip)
+        return true;
+    if (is_calm() && !is_in_rollout())
+        return o.down_for >= SETTLE_NS;
+    if (o.down_for < (incidents()->single != NULL ? NOTICE_NS : NOTICE_SEVERAL_NS) ||
+        clock_now() < state.muted_at + NOTICE_NS)
+        return false;
+    return !has_monitor_off(facts()->services[service].object) &&
+           (pool < 0 || !has_monitor_off(facts()->pools[pool].object));
+}
+
+static void check_outage(const struct answers *a, int service)
+{
+    const struct outage o = outage_of(service);
+
+    if (!is_overdue(service))
+        return;
+    count(o.lacks_ip ? APPLIED_NO_IP : is_calm() ? APPLIED_OUTAGE : APPLIED_FAULT_OUTAGE);
+    if (o.ip.family != IP_NONE && !o.has_answered && !is_calm() && has_probe_note(a, service))
+        return;
+    if (cause_with(a, service) == NULL || a->status.exit_status == 0)
+        verdict_fail("D2-unnamed", "s%d has been down at %s for %.1f s, but: %s", service,
+                     o.lacks_ip ? "no IP" : ip_format(o.ip).s, (double)o.down_for / NS_PER_SEC,
+                     json_text_at(summary_of(a, service), "verdict"));
+}
+
+/* --- D3: no false alarm --- */
+
+static void check_alarms(const struct answers *a)
+{
+    if (is_healthy()) {
+        count(is_in_rollout() || clock_now() < incidents()->moved_at + SETTLE_NS ? APPLIED_ROLLOUT
+                                                                                 : APPLIED_HEALTHY);
+        if (a->status.exit_status != 0)
+            verdict_fail("D3-alarm", "the cluster has no fault, but: %s",
+                         json_text_at(first_cause(a), "text"));
+    }
+    for (int i = 0; i < SERVICES && is_undisturbed(); i++) {
+        if (!is_served(i))
+            continue;
+        count(APPLIED_SERVED);
+        if (cause_with(a, i) != NULL)
+            verdict_fail("D3-service", "s%d is served, but: %s", i,
+                         json_text_at(cause_with(a, i), "text"));
+    }
+}
+
+/* --- D4: the right culprit --- */
+
+static bool is_word_part(char c)
+{
+    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
+}
+
+static bool has_word(const char *text, const char *word)
+{
+    for (const char *at = text; (at = strstr(at, word)) != NULL; at++) {
+        if ((at == text || !is_word_part(at[-1])) && !is_word_part(at[strlen(word)]))
+            return true;
+    }
+    return false;
+}
+
+static unsigned nodes_in(const char *text)
+{
+    unsigned nodes = 0;
+
+    for (int n = 0; n < cluster_shape()->nodes; n++)
+        nodes |= has_word(text, host_name(n)) ? NODE_BIT(n) : 0;
+    return nodes;
+}
+
+/* These state what was seen between nodes, and leave open which one is at fault. */
+static bool is_about_several(const char *code)
+{
+    return str_eq(code, "gossip-fails") || str_eq(code, "gossip-link") ||
+           str_eq(code, "two-owners");
+}
+
+/* The text names the object of the step, or its kind if the step has deleted it. */
+static bool names_object(const struct step *s, const char *text, const json_t *cause)
+{
+    switch (s->target[0]) {
+    case 'c':
+        return has_word(text, "controller");
+    case 'l':
+        return strstr(text, "L2Advertisement") != NULL;
+    case 'b':
+        return strstr(text, "BGPAdvertisement") != NULL;
+    case 'p':
+        return has_word(text, s->target) ||
+               (str_eq(s->verb, "delete") && strstr(text, "IPAddressPool") != NULL);
+    case 'r':
+        return has_word(text, s->target) || strstr(text, "BGPPeer") != NULL;
+    case 'a':
+    case 'g':
+    case 's':
+        return json_array_size(json_at(cause, "services")) > 0;
+    default:
+        return has_word(text, s->target);
+    }
+}
+
+static bool is_any_moving(void)
+{
+    for (int i = 0; i < SERVICES; i++) {
+        if (outage_of(i).moved_ago < WRITE_NS)
+            return true;
+    }
+    return false;
+}
+
+static void check_cause(const struct step *s, const json_t *cause, bool is_first)
+{
+    const char *code = json_text_at(cause, "summary.code");
+    CLEANUP(xfreep)
+    char *text = xasprintf("%s %s", json_text_at(cause, "summary.cause"),
+                           json_text_at(cause, "summary.next"));
+    const unsigned culprits = nodes_in(s->target);
+
+    if (cluster_shape()->nodes == 2 && strstr(text, "the only other speaker") != NULL)
+        return; /* it names both nodes */
+    if (is_first && !names_object(s, text, cause))
+        verdict_fail("D4-unnamed", "the fault is `%s %s`, but [%s]: %s", s->verb, s->target, code,
+                     text);
+    if (culprits != 0 && (nodes_in(text) & ~culprits) != 0 && !is_about_several(code))
+        verdict_fail("D4-blame", "the fault is `%s %s`, but [%s]: %s", s->verb, s->target, code,
+                     text);
+}
+
+static void check_blame(const struct answers *a)
+{
+    const struct step *s = incidents()->single;
+    const json_t *cause;
+    size_t i;
+
+    if (s == NULL || first_cause(a) == NULL || str_eq(s->verb, "prefix") ||
+        str_eq(s->verb, "partition") || clock_now() < incidents()->edited_at + SETTLE_NS ||
+        is_any_moving())
+        return;
+    count(APPLIED_BLAME);
+    json_array_foreach(json_at(a->status.json, "causes"), i, cause) check_cause(s, cause, i == 0);
+}
+
+/* --- D5: all agree --- */
+
+static void compare(const char *who, const char *its, const char *of_status)
+{
+    if (!str_eq(its, of_status))
+        verdict_fail("D5-differs", "%s says \"%s\", but status says \"%s\"", who, its, of_status);
+}
+
+/* The web UI has a state of its own for a broken Service without an IP. */
+static const char *web_state(const json_t *document)
+{
+    const char *name = json_text_at(document, "state");
+
+    return str_eq(name, "pending") ? "broken" : name;
+}
+
+static void check_agreement(const struct answers *a, int service)
+{
+    const json_t *summary = summary_of(a, service), *explained = a->explain[service].json;
+    const json_t *row = json_object_get(a->rows, service_key(service).s);
+
+    count(APPLIED_AGREE);
+    compare("the web UI", json_text_at(a->pages[service], "verdict"),
+            json_text_at(summary, "verdict"));
+    compare("the web UI", web_state(a->pages[service]), json_text_at(summary, "state"));
+    compare("the web UI's row", web_state(row), json_text_at(summary, "state"));
+    if (explained == NULL)
+        return;
+    compare("explain", json_text_at(explained, "verdict"), json_text_at(summary, "verdict"));
+    compare("explain", json_text_at(explained, "state"), json_text_at(summary, "state"));
+    if ((a->explain[service].exit_status != 0) != (cause_with(a, service) != NULL))
+        verdict_fail("D5-exit", "explain s%d exits with %d, but status says: %s", service,
+                     a->explain[service].exit_status,
+                     cause_with(a, service) != NULL ? json_text_at(cause_with(a, service), "text")
+                                                    : "nothing");
+}
+
+/* --- when to ask --- */
+
+static void ask(bool is_thorough)
+{
+    CLEANUP(answers_done) struct answers a = ask_all(is_thorough);
+
+    outages_look();
+    count(APPLIED_ASK);
+    TRACE(TRACE_EFFECTS, "ask", "status exits with %d %s", a.status.exit_status,
+          json_text_at(first_cause(&a), "text"));
+    for (int i = 0; i < SERVICES; i++) {
+        if (service_at(i) != NULL)
+            check_outage(&a, i);
+    }
+    check_alarms(&a);
+    check_blame(&a);
+    for (int i = 0; i < SERVICES; i++) {
+        if (service_at(i) != NULL)
+            check_agreement(&a, i);
+    }
+}
+
+void diagnosis_ask(const struct circumstances *c)
+{
+    state.now = c;
+    ask(true);
+}
+
+static void on_moment(void *arg)
+{
+    (void)arg;
+    ask(false);
+}
+
+/* The chance depends only on the step, so that the moment stays when a history is shrunk. */
+void diagnosis_on_step(const struct step *s)
+{
+    uint64_t random = cluster_shape()->seed, choice;
+
+    outages_look();
+    incidents_on_step(s, is_healthy());
+    for (const char *at = s->verb; *at != '\0'; at++)
+        random = 31 * random + (uint8_t)*at;
+    for (const char *at = s->target; *at != '\0'; at++)
+        random = 31 * random + (uint8_t)*at;
+    choice = random_below(&random, 2 * ASKED_STEPS);
+    state.awaits_rest |= choice == 0;
+    if (choice == 1) /* up to 16 s, and half of them within 60 ms */
+        clock_after((int64_t)random_below(&random, (uint64_t)MS(1) << random_below(&random, 15)),
+                    on_moment, NULL);
+}
+
+static void look_at_speakers(void)
+{
+    for (int n = 0; n < cluster_shape()->nodes; n++) {
+        const struct process *p = cluster_process(n);
+
+        if (process_runs(p) && network_is_attached(n) && !api_client_can_write(p))
+            state.muted_at = clock_now();
+    }
+}
+
+/* It also asks when an outage reaches its bound, which is the hardest moment for that rule. */
+void diagnosis_look(const struct circumstances *c, bool is_at_rest)
+{
+    bool is_due = state.awaits_rest && is_at_rest;
+
+    state.now = c;
+    view_look();
+    outages_look();
+    look_at_speakers();
+    for (int i = 0; i < SERVICES; i++) {
+        const bool is_late = outage_of(i).down_for >= SETTLE_NS && is_overdue(i);
+
+        is_due |= is_late && !state.was_overdue[i];
+        state.was_overdue[i] = is_late;
+    }
+    state.awaits_rest &= !is_at_rest;
+    if (is_due)
+        ask(false);
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The rules D1 to D5, which compare the answers of ask.h with outages.h and incidents.h.
+ *
+ * The cluster is calm CALM_NS after the end of its last failure, if no node is doubted. It is
+ * undisturbed if it is calm, has a valid configuration with a pool for each IP, and only endpoints
+ * were edited within SETTLE_NS. It is healthy if, in addition, all Nodes exist, and each Service
+ * has been served for SETTLE_NS and has not moved within WRITE_NS.
+ *
+ *   rule        violation                                     excuses
+ *   D1-crashes  A command crashes, waits for nothing, exits
+ *   D1-hangs    with a status other than 0 or 1, or prints
+ *   D1-fails    invalid JSON.
+ *   D1-json
+ *   D2-unnamed  `status` lists no problem for a Service that  Unless it is calm: probes are off;
+ *               has no IP, or has been down for SETTLE_NS in  a speaker on the LAN lacked the
+ *               a calm cluster without a rollout, NOTICE_NS   API server within NOTICE_NS; the IP
+ *               after a single step, or NOTICE_SEVERAL_NS.    has never answered by Layer 2, and
+ *                                                             a note says that probes fail.
+ *   D3-alarm    `status` exits with 1 in a healthy cluster.
+ *   D3-service  It lists a problem for a Service that is
+ *               served, in an undisturbed cluster.
+ *   D4-unnamed  After a single step in a healthy cluster,     The step has no single target. The
+ *               the first problem does not name its target.   object is deleted, and its kind is
+ *                                                             named. An edit is younger than
+ *                                                             SETTLE_NS, or a move than WRITE_NS.
+ *   D4-blame    The target is a node, and any problem names   It only says what failed between
+ *               another one.                                  these nodes.
+ *   D5-differs  `explain` or the web UI has another state or
+ *               verdict for a Service than `status`.
+ *   D5-exit     `explain` exits with 1 and `status` lists no
+ *               problem for the Service, or the reverse.
+ */
+#pragma once
+
+#include "step.h"
+
+#include <stdbool.h>
+
+#define SETTLE_NS SECONDS(3)  /* until the objects and reports show an edit */
+#define WRITE_NS MS(20)       /* until the status objects show a move, which takes five requests */
+#define NOTICE_NS SECONDS(60) /* --probe-interval, three probes and the report */
+#define NOTICE_SEVERAL_NS SECONDS(90) /* another node may have to probe it first */
+#define RESTART_NS_MAX SECONDS(10)    /* of a speaker in an ordinary rollout */
+
+struct circumstances;
+
+void diagnosis_on_step(const struct step *s); /* before its effect */
+void diagnosis_look(const struct circumstances *c, bool is_at_rest);
+void diagnosis_ask(const struct circumstances *c);

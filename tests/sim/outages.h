@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Whether clients reach each Service, judged by who answers for its IPs and who has sent routes.
+ * A node forwards as client.h defines it.
+ *
+ * A Service is down if it has no IP, or if one of its IPs leads no new client to a node that
+ * forwards. It is served if each of its IPs leads only to such nodes, by every protocol that
+ * advertises its pool. While a speaker restarts, the clients that know its MAC address are served
+ * for up to CACHE_NS. A Service may be neither down nor served, or both.
+ */
+#pragma once
+
+#include "facts.h"
+
+struct outage {
+    int64_t down_for, served_for; /* without a break; -1: it is not */
+    int64_t moved_ago;            /* since the announcing nodes of one of its IPs changed */
+    bool lacks_ip;
+    bool
+        has_answered; /* that IP has ever worked for some seconds by Layer 2, where probes see it */
+    struct ip ip;     /* one that is down */
+};
+
+void outages_look(void); /* after each change on the wire, and periodically */
+struct outage outage_of(int service);
