@@ -455,10 +455,10 @@ struct problem *session_down_problem(const struct session_down *s, struct string
         why = arena_printf(a, "(%s)", *why != '\0' ? why : "no error yet");
         if (groups++ > 0)
             p = problem_with(p, arena_printf(a, "Nor is it on %s %s", names, why), a);
-        else if (session_remedy(s->end) != NULL)
+        else if (s->end.kind == SESSION_END_SENT || s->end.kind == SESSION_END_RECEIVED)
             p = PROBLEM(a, SESSION_ENDED, s->peer, names, why, session_remedy(s->end));
         else
-            p = PROBLEM(a, SESSION_DOWN, s->peer, names, why);
+            p = PROBLEM(a, SESSION_DOWN, s->peer, names, why, session_remedy(s->end));
     }
     return p;
 }
