@@ -33,7 +33,9 @@ bool own_pods_need_details(const struct plan *p)
         const struct object *o = pods.items[i];
         const bool is_ready = o->pod.ready != TRI_FALSE && *o->pod.node != '\0';
 
-        speakers += is_ready && is_ours(p, o, "speaker");
+        if (!is_ready && is_ours(p, o, "speaker"))
+            return true;
+        speakers += is_ours(p, o, "speaker");
         controllers += is_ready && is_ours(p, o, "controller");
     }
     return p->is_listed[OBJ_POD] &&
