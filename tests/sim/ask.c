@@ -36,8 +36,8 @@ int __wrap_posix_spawnp(pid_t *ret, const char *file, const posix_spawn_file_act
 
 struct own_connection __wrap_own_connection_try(const struct tcp_attempt *targets, size_t count)
 {
-    (void)targets, (void)count;
-    return (struct own_connection){.result = OWN_NOT_SENT};
+    return (struct own_connection){.result = OWN_NOT_SENT,
+                                   .ip = count > 0 ? targets[0].ip : (struct ip){0}};
 }
 
 /* All processes share the level. */

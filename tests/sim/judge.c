@@ -346,6 +346,7 @@ static void on_change(const struct api_change *c)
 
     facts_on_change(c);
     node_ips_on_change(c);
+    diagnosis_on_change(c);
     if (kind == OBJ_CONFIG_MAP)
         kept_on_config_map();
     if (!is_config && kind != OBJ_SERVICE && kind != OBJ_ENDPOINT_SLICE && kind != OBJ_GATEWAY)

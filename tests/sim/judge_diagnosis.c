@@ -21,7 +21,8 @@ static struct {
     const struct circumstances *now;
     bool awaits_rest;
     bool was_overdue[SERVICES];
-    int64_t muted_at; /* the last time that a speaker on the LAN lacked the API server */
+    int64_t muted_at;   /* the last time that a speaker on the LAN lacked the API server */
+    int64_t evicted_at; /* the last deletion of a ServiceL2Status */
 } state = {.muted_at = LONG_AGO};
 
 static void count(enum applied what)
@@ -248,7 +249,7 @@ static bool is_any_moving(void)
         if (outage_of(i).moved_ago < WRITE_NS)
             return true;
     }
-    return false;
+    return clock_now() < state.evicted_at + WRITE_NS;
 }
 
 static void check_cause(const struct step *s, const json_t *cause, bool is_first)
@@ -370,6 +371,13 @@ void diagnosis_on_step(const struct step *s)
     if (choice == 1) /* up to 16 s, and half of them within 60 ms */
         clock_after((int64_t)random_below(&random, (uint64_t)MS(1) << random_below(&random, 15)),
                     on_moment, NULL);
+}
+
+/* After a split, a node deletes the status of another one, which then writes it again. */
+void diagnosis_on_change(const struct api_change *c)
+{
+    if (c->last->kind == OBJ_SERVICE_L2_STATUS && c->after == NULL)
+        state.evicted_at = clock_now();
 }
 
 static void look_at_speakers(void)

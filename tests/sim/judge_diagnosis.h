@@ -23,7 +23,8 @@
  *   D4-unnamed  After a single step in a healthy cluster,     The step has no single target. The
  *               the first problem does not name its target.   object is deleted, and its kind is
  *                                                             named. An edit is younger than
- *                                                             SETTLE_NS, or a move than WRITE_NS.
+ *                                                             SETTLE_NS, or a move or the
+ *                                                             deletion of a status than WRITE_NS.
  *   D4-blame    The target is a node, and any problem names   It only says what failed between
  *               another one.                                  these nodes.
  *   D5-differs  `explain` or the web UI has another state or
@@ -33,6 +34,7 @@
  */
 #pragma once
 
+#include "api_store.h"
 #include "step.h"
 
 #include <stdbool.h>
@@ -46,5 +48,6 @@
 struct circumstances;
 
 void diagnosis_on_step(const struct step *s); /* before its effect */
+void diagnosis_on_change(const struct api_change *c);
 void diagnosis_look(const struct circumstances *c, bool is_at_rest);
 void diagnosis_ask(const struct circumstances *c);
