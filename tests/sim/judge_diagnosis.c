@@ -80,8 +80,7 @@ static const json_t *summary_of(const struct answers *a, int service)
     return NULL;
 }
 
-/* Probes that have never been answered may only be filtered, so `status` asks for a test. */
-static bool has_probe_note(const struct answers *a, int service)
+static bool has_note(const struct answers *a, int service, const char *words)
 {
     const json_t *note;
     size_t i;
@@ -89,7 +88,7 @@ static bool has_probe_note(const struct answers *a, int service)
     json_array_foreach(json_at(a->status.json, "notes"), i, note)
     {
         if (is_about(json_string_value(note), service) &&
-            strstr(json_string_value(note), "does not respond to probes") != NULL)
+            strstr(json_string_value(note), words) != NULL)
             return true;
     }
     return false;
@@ -135,6 +134,18 @@ static bool has_monitor_off(const struct api_object *o)
     return o != NULL && str_eq(json_annotation(o->json, ANNOTATION_MONITOR), MONITOR_OFF);
 }
 
+/* Only nodes in another subnet may announce it. No object shows whether clients hear them. */
+static bool may_be_remote(int service)
+{
+    const int pool = pool_of_address(outage_of(service).ip);
+    const unsigned serving = facts()->endpoints[service].serving;
+    const unsigned able = facts()->services[service].is_local || serving == 0 ? serving : ~0U;
+
+    return pool >= 0 && api_at(OBJ_L2_ADVERTISEMENT, 0) != NULL &&
+           (able & network_topology()->remote) != 0 &&
+           (able & facts()->nodes[LAYER2][pool] & state.now->healthy) == 0;
+}
+
 static bool is_overdue(int service)
 {
     const struct outage o = outage_of(service);
@@ -142,7 +153,9 @@ static bool is_overdue(int service)
 
     if (o.lacks_ip)
         return true;
-    if (is_calm() && !is_in_rollout())
+    if (may_be_remote(service) && (network_topology()->remote & network_topology()->crowded) != 0)
+        return false;
+    if (is_calm() && !is_in_rollout() && !may_be_remote(service))
         return o.down_for >= SETTLE_NS;
     if (o.down_for < (incidents()->single != NULL ? NOTICE_NS : NOTICE_SEVERAL_NS) ||
         clock_now() < state.muted_at + NOTICE_NS)
@@ -158,7 +171,11 @@ static void check_outage(const struct answers *a, int service)
     if (!is_overdue(service))
         return;
     count(o.lacks_ip ? APPLIED_NO_IP : is_calm() ? APPLIED_OUTAGE : APPLIED_FAULT_OUTAGE);
-    if (o.ip.family != IP_NONE && !o.has_answered && !is_calm() && has_probe_note(a, service))
+    /* Probes that have never been answered may only be filtered, so `status` asks for a test. */
+    if (o.ip.family != IP_NONE && !o.has_answered && !is_calm() &&
+        has_note(a, service, "does not respond to probes"))
+        return;
+    if (may_be_remote(service) && has_note(a, service, "subnet"))
         return;
     if (cause_with(a, service) == NULL || a->status.exit_status == 0)
         verdict_fail("D2-unnamed", "s%d has been down at %s for %.1f s, but: %s", service,

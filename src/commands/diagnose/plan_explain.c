@@ -694,10 +694,6 @@ static void explain_owner(struct plan_steps *h, const struct view *v)
         text_add(&where, "all interfaces");
     else
         text_add_names(&where, interfaces.items, interfaces.count);
-    if (!all)
-        plan_suspect(
-            h, (struct suspect){.problem = PROBLEM(h->arena, OTHER_INTERFACE, text_str(&where)),
-                                .when = IF_UNRESOLVED});
     plan_step_add(h, "announcer", MARK_OK, "%s answers for %s on %s", owner, text_str(&addresses),
                   text_str(&where));
 }
@@ -816,6 +812,20 @@ static void explain_announcers(struct plan_steps *h, const struct view *v)
         explain_other_parts(h, v);
 }
 
+static void suspect_interfaces(struct plan_steps *h, const struct view *v)
+{
+    bool all;
+    const struct string_list interfaces =
+        decide_l2_interfaces(v->l2, v->l2->candidates[0].node, h->arena, &all);
+
+    if (!all)
+        plan_suspect(
+            h, (struct suspect){
+                   .problem = PROBLEM(h->arena, OTHER_INTERFACE,
+                                      problem_names(interfaces.items, interfaces.count, h->arena)),
+                   .when = IF_UNRESOLVED});
+}
+
 static void explain_setup(struct plan_steps *h, const struct view *v)
 {
     struct evidence *e = &h->evidence;
@@ -824,6 +834,8 @@ static void explain_setup(struct plan_steps *h, const struct view *v)
     const struct problem *gateway = plan_gateway_problem(v, h->arena);
     const struct detour detour = setup_detour(v);
 
+    if (v->owner != NULL)
+        suspect_interfaces(h, v);
     e->gateway = plan_gateway_defect(v, h->arena);
     if (gateway != NULL)
         e->doubt = plan_step_problem(h, "network",

@@ -75,6 +75,25 @@ const struct object *plan_node_without_speaker(const struct plan *p, const struc
     return NULL;
 }
 
+/* With externalTrafficPolicy Local, the node of an endpoint if no endpoint is on a known Node. */
+static const char *unknown_pod_node(const struct plan *p, const struct decide_service *s)
+{
+    const char *found = NULL;
+
+    for (size_t i = 0; p->is_listed[OBJ_NODE] && decide_is_local(s) && i < s->slices.count; i++) {
+        for (size_t k = 0; k < s->slices.items[i]->slice.endpoint_count; k++) {
+            const struct endpoint *e = &s->slices.items[i]->slice.endpoints[k];
+
+            if (!endpoint_counts(e) || *e->node == '\0')
+                continue;
+            if (snapshot_node_index(p->cfg, e->node) >= 0)
+                return NULL;
+            found = e->node;
+        }
+    }
+    return found;
+}
+
 /* What is known about a node that has a Pod of a Local Service, and whose speaker is not alive. */
 static const struct problem *trouble_of_pod_node(const struct plan *p,
                                                  const struct decide_service *s, struct arena *a)
@@ -140,6 +159,7 @@ const struct problem *plan_why_unannounced(const struct view *v, struct arena *a
         v->route_count, a);
     const struct object *node = plan_node_without_speaker(v->plan, v->decided);
     const struct object *slice = slice_without_nodes(v->decided);
+    const char *unknown = unknown_pod_node(v->plan, v->decided);
     const struct problem *closer = NULL;
 
     if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE &&
@@ -147,6 +167,14 @@ const struct problem *plan_why_unannounced(const struct view *v, struct arena *a
         return closer;
     if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE && slice != NULL)
         return PROBLEM(a, ENDPOINT_WITHOUT_NODE, slice->meta.name);
+    if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE && unknown != NULL)
+        return PROBLEM(
+            a, NO_ELIGIBLE_NODE,
+            arena_printf(
+                a,
+                "it has externalTrafficPolicy Local, but its endpoint is on %s, for which there is no Node",
+                unknown),
+            "if that node was deleted by mistake, restart its kubelet. Otherwise, run a Pod on another node");
     if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE && node != NULL)
         return problem_with(without_speaker(v->plan, node, a), p->cause, a);
     if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE &&

@@ -318,6 +318,8 @@ static struct ending ending_of(const struct evidence *e, const struct witnessed 
                                 f->ip.family == IP_V4 ? "ARP" : "NDP"),
             .problem = e->source_ranges != NULL ? PROBLEM(a, SOURCE_RANGES, e->source_ranges)
                                                 : PROBLEM(a, NO_TCP_PORT, e->other_protocol)};
+    if (f->cause != CAUSE_ACCEPTED && f->cause != CAUSE_NOT_PROBED && e->outside != NULL)
+        return (struct ending){.end = "; the test was inconclusive", .problem = e->outside};
     if (f->cause != CAUSE_ACCEPTED)
         return (struct ending){.end = f->cause == CAUSE_NOT_PROBED ? "; it was not tested"
                                                                    : "; the test was inconclusive",
