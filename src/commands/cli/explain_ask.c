@@ -237,13 +237,14 @@ static const char *target(struct ip ip, uint16_t port, struct arena *a)
 static struct probe_fsm probe_of(const json_t *answer, struct ip ip)
 {
     struct probe_fsm f = {.question = {.ip = ip, .via = ip}};
+    const double ms = json_number_value(json_object_get(answer, "milliseconds"));
     const json_t *station;
     size_t i;
 
     f.question.port = (uint16_t)json_integer_value(json_object_get(answer, "port"));
     if (!ip_parse(&f.question.via, json_member_text(answer, "via")))
         f.question.via = ip;
-    f.took_ns = (int64_t)(json_number_value(json_object_get(answer, "milliseconds")) * 1e6);
+    f.took_ns = ms > 0 && ms < UINT32_MAX ? (int64_t)(ms * 1e6) : 0;
     for (i = 0; i < PROBE_RESULTS; i++) {
         if (str_eq(probe_result_name((enum probe_result)i), json_member_text(answer, "result")))
             f.result = (enum probe_result)i;

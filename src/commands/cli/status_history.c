@@ -17,9 +17,12 @@
 /* Maximum time between two nodes' records of one move: clock skew plus decision delay. */
 enum { PAIR_MS = 5000 };
 
+/* An impossible time counts as 0, so that sums and differences cannot overflow. */
 static json_int_t time_of(const json_t *change)
 {
-    return json_integer_value(json_object_get(change, "timeMs"));
+    const json_int_t at_ms = json_integer_value(json_object_get(change, "timeMs"));
+
+    return at_ms > 0 && at_ms <= INT64_MAX - PAIR_MS ? at_ms : 0;
 }
 
 /* --- merging --- */
