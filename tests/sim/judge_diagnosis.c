@@ -185,12 +185,19 @@ static void check_outage(const struct answers *a, int service)
 
 /* --- D3: no false alarm --- */
 
+/* The simulated router forwards no probes, so that problem is true. It appears only if the probing
+ * node has once got a reply, from a test that went straight to a node. */
+static bool is_of_router(const json_t *cause)
+{
+    return str_eq(json_text_at(cause, "summary.code"), "port-silent-routed");
+}
+
 static void check_alarms(const struct answers *a)
 {
     if (is_healthy()) {
         count(is_in_rollout() || clock_now() < incidents()->moved_at + SETTLE_NS ? APPLIED_ROLLOUT
                                                                                  : APPLIED_HEALTHY);
-        if (a->status.exit_status != 0)
+        if (a->status.exit_status != 0 && !is_of_router(first_cause(a)))
             verdict_fail("D3-alarm", "the cluster has no fault, but: %s",
                          json_text_at(first_cause(a), "text"));
     }
@@ -198,7 +205,7 @@ static void check_alarms(const struct answers *a)
         if (!is_served(i))
             continue;
         count(APPLIED_SERVED);
-        if (cause_with(a, i) != NULL)
+        if (cause_with(a, i) != NULL && !is_of_router(cause_with(a, i)))
             verdict_fail("D3-service", "s%d is served, but: %s", i,
                          json_text_at(cause_with(a, i), "text"));
     }
@@ -233,7 +240,7 @@ static unsigned nodes_in(const char *text)
 static bool is_about_several(const char *code)
 {
     return str_eq(code, "gossip-fails") || str_eq(code, "gossip-link") ||
-           str_eq(code, "two-owners");
+           str_eq(code, "two-owners") || str_eq(code, "ip-conflict");
 }
 
 /* The text names the object of the step, or its kind if the step has deleted it. */
@@ -277,6 +284,8 @@ static void check_cause(const struct step *s, const json_t *cause, bool is_first
                            json_text_at(cause, "summary.next"));
     const unsigned culprits = nodes_in(s->target);
 
+    if (is_of_router(cause))
+        return;
     if (cluster_shape()->nodes == 2 && strstr(text, "the only other speaker") != NULL)
         return; /* it names both nodes */
     if (is_first && !names_object(s, text, cause))

@@ -19,8 +19,8 @@
  *                                                             a note says that probes fail.
  *               If only remote nodes may announce it, the     A note names the subnet. A remote
  *               longer bounds apply.                          node is crowded.
- *   D3-alarm    `status` exits with 1 in a healthy cluster.
- *   D3-service  It lists a problem for a Service that is
+ *   D3-alarm    `status` exits with 1 in a healthy cluster.   A probe through the router fails,
+ *   D3-service  It lists a problem for a Service that is      which is not simulated. Also for D4.
  *               served, in an undisturbed cluster.
  *   D4-unnamed  After a single step in a healthy cluster,     The step has no single target. The
  *               the first problem does not name its target.   object is deleted, and its kind is

@@ -139,6 +139,16 @@ static struct votes votes_on(const struct node_reports *all, const char *node)
     return v;
 }
 
+/* Other nodes get no ARP or NDP reply from it, so its own requests may be lost as well. */
+static bool has_bad_link(const struct speaker_report *r)
+{
+    for (size_t i = 0; i < r->unreachable_count; i++) {
+        if (r->unreachable[i].port == 0)
+            return true;
+    }
+    return false;
+}
+
 /* A speaker that has not noticed that another one misses it may be dead. Its successful probes may
  * then be out of date. */
 static void index_findings(const struct node_reports *all, struct arena *a)
@@ -151,6 +161,8 @@ static void index_findings(const struct node_reports *all, struct arena *a)
         for (size_t i = 0; i < r->report.finding_count; i++) {
             const struct finding *f = &r->report.findings[i];
 
+            if (f->cause == CAUSE_UNRESOLVED && has_bad_link(&r->report))
+                continue;
             if (v.miss == v.mutual || cause_outcome(f->cause) != OUTCOME_ANSWERS)
                 chain_add(&all->index->findings, f->service, (struct link){.item = f, .report = r},
                           a);
