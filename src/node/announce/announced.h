@@ -37,6 +37,7 @@ struct announced {
     bool had_home : 1;        /* at the last decision it had steady placement and a home */
     bool has_failed_port : 1; /* this node is unreachable at a port of it (reachability_put) */
     uint32_t last_node;       /* node last elected for its first address: moves_node_id */
+    uint32_t awaited_node;    /* restart_wait_holds is true for it; 0: none */
     uint32_t last_node_since_s; /* since 1970 */
 };
 

@@ -421,14 +421,22 @@ static bool has_remote_owner(const struct announcer *a, const struct announced *
            !decide_is_near(w, &w->nodes[node], verdict->ips[0]);
 }
 
-/* With `steellb run`, a host stops forwarding when the process ends. */
-static bool awaits_restart(struct announcer *a, const struct handover_question *q,
-                           uint32_t predecessor)
+/* Every node remembers whom the winner waits for, because it may become the winner meanwhile. */
+static void note_awaited(struct announcer *a, struct announced *s,
+                         const struct node_verdict *verdict, const struct handover_wish *wish)
 {
-    return q->has_controller && a->membership != NULL &&
-           !announced_by(q->announced, ANNOUNCE_LAYER2) &&
-           restart_wait_holds(&a->restart_wait, membership_peers(a->membership), q->verdict,
-                              predecessor);
+    const uint32_t nodes[] = {s->awaited_node,
+                              wish->predecessor != wish->elected ? wish->predecessor : 0};
+
+    s->awaited_node = 0;
+    /* With `steellb run`, a host stops forwarding when the process ends. */
+    if (a->feed->view == NULL || a->membership == NULL || announced_by(s, ANNOUNCE_LAYER2))
+        return;
+    for (size_t i = 0; i < ARRAY_SIZE(nodes) && s->awaited_node == 0; i++) {
+        if (restart_wait_holds(&a->restart_wait, membership_peers(a->membership), verdict,
+                               nodes[i]))
+            s->awaited_node = nodes[i];
+    }
 }
 
 /* --- a Service --- */
@@ -511,6 +519,7 @@ static bool put_protocol(struct announcer *a, struct announced *s, enum announce
     if (protocol == ANNOUNCE_LAYER2) {
         s->is_runner_up = wish.role == ROLE_RUNNER_UP || wish.backup_rank > 0;
         s->had_home = wish.home != 0;
+        note_awaited(a, s, verdict, &wish);
     }
     if (wish.role == ROLE_BARRED && s->parties == NULL && !announced_by(s, protocol))
         return true;
@@ -519,7 +528,7 @@ static bool put_protocol(struct announcer *a, struct announced *s, enum announce
     if (wish.obstacle == OBSTACLE_PROXY_STARTS && protocol == ANNOUNCE_LAYER2 &&
         has_remote_owner(a, s, verdict))
         wish.obstacle = OBSTACLE_NONE;
-    if (wish.role == ROLE_ELECTED && awaits_restart(a, &question, wish.predecessor))
+    if (wish.role == ROLE_ELECTED && protocol == ANNOUNCE_LAYER2 && s->awaited_node != 0)
         wish.obstacle = OBSTACLE_IN_USE;
     service.addresses = addresses = xcalloc(service.count, sizeof(*addresses));
     for (size_t i = 0; i < service.count; i++) {
@@ -608,7 +617,7 @@ void announcer_drop(struct announcer *a, struct announced *s, const char *reason
 {
     withdraw_all(a, s, reason);
     end_waiting(a, s);
-    s->last_node = 0;
+    s->last_node = s->awaited_node = 0;
     s->was_served = s->is_runner_up = s->had_home = false;
 }
 

@@ -24,7 +24,7 @@ void restart_wait_init(struct restart_wait *w, struct event_base *base, timer_fn
                        void *arg);
 void restart_wait_done(struct restart_wait *w); /* accepts a zeroed struct */
 
-/* Whether this node, which is elected, must leave the IP to `predecessor` for now. That is the
+/* Whether the elected node must leave the IP to `predecessor` for now. That is the
  * decide_announcer_hash of the node that had the IP, or 0. Ask again when a peer's state changes.
  */
 bool restart_wait_holds(struct restart_wait *w, const struct peer_states *peers,
