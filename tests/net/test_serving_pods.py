@@ -60,8 +60,19 @@ def test_a_drained_node_does_not_take_its_ip_back_from_a_serving_pod(site):
     assert site.wire.owners(ALONE) == {"elm"}
 
 
-def test_an_unready_pod_waits_for_the_speaker_of_the_serving_one(site):
+def test_a_drain_names_the_only_serving_pod(site):
     put_pods(site, oak=[True], elm=[False])
+    site.drain("oak")
+    netns.until(lambda: any(each["kind"] == "lastPods" and "default/db" in each["services"]
+                            for each in site.whole_status("oak").get("drain", {}).get("dependents", [])), 20, "the drain names the Pod")
+    assert site.wire.owners(ALONE) == {"oak"}
+
+
+def test_an_unready_pod_waits_for_the_speaker_of_the_serving_one(site):
+    for serving in "elm", "oak":  # the moves show that both speakers have seen the conditions
+        put_pods(site, **{name: [name == serving] for name in NODES})
+        for ip in ALONE, *SHARED:
+            site.wire.until_owned(ip, serving)
     site.stop("oak", deletes_pod=True)
     time.sleep(3)  # a backup would step in after 2 s
     assert not any(site.wire.owners_of_all([ALONE, *SHARED]).values())

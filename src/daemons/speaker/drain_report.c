@@ -43,7 +43,8 @@ struct report_draft {
 
 struct pod_summary {
     bool is_here, is_elsewhere; /* a Pod that gets new connections */
-    bool is_used;               /* any Pod on this node */
+    bool serves_here, serves_elsewhere;
+    bool is_used; /* any Pod on this node */
 };
 
 /* The port matters for a Pod with the host's network. */
@@ -69,9 +70,11 @@ static void add_slice(struct pod_summary *pods, const struct speaker *sp,
 
         if (str_eq(e->node, sp->options->node)) {
             pods->is_here |= endpoint_counts(e);
+            pods->serves_here |= endpoint_is_serving(e);
             pods->is_used |= is_used(sp, slice, e);
         } else {
             pods->is_elsewhere |= endpoint_is_ready(e);
+            pods->serves_elsewhere |= endpoint_is_serving(e);
         }
     }
 }
@@ -103,7 +106,9 @@ static void add_service(struct report_draft *d, const struct speaker_service *s)
     depends[ON_LAYER2] = service_announced_by(table, s, ANNOUNCE_LAYER2) != NULL;
     depends[ON_ROUTE] = service_announced_by(table, s, ANNOUNCE_BGP) != NULL;
     depends[ON_NODE_IP] = lists_node(&service_record_read(s->record, a)->service, d->node);
-    depends[ON_LAST_POD] = pods.is_here && !pods.is_elsewhere;
+    depends[ON_LAST_POD] =
+        (pods.is_here && !pods.is_elsewhere) ||
+        (depends[ON_LAYER2] && s->record->is_local && pods.serves_here && !pods.serves_elsewhere);
     depends[ON_USED_POD] = pods.is_used || drain_flows_reach_former(d->sp->drain_flows, s);
     depends[ON_IDLE_POD] =
         pods.is_here && pods.is_elsewhere && !pods.is_used && !s->record->is_local;
