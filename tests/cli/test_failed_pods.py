@@ -3,7 +3,8 @@
 # ruff: noqa: F811
 import pytest
 
-from test_causes import ago, cluster, publish_before_serving, publish_one_of_three, server, unready_for  # noqa: F401 - fixtures
+from lab.folder import endpoints
+from test_causes import IPS, ago, cluster, publish_before_serving, publish_one_of_three, server, unready_for  # noqa: F401 - fixtures
 
 DAY = 86400
 
@@ -66,3 +67,29 @@ def test_a_start_does_not_hide_a_failure(cluster):
     cluster.expect("broken", "Pod web-1 has been unready")
     publish_one_of_three(cluster)
     cluster.expect("untested", "one of its Pods is failing", "Pod web-1 has been unready")
+
+
+def publish_primary(cluster, primary):
+    """A UDP Service with the policy Local, and speakers of this release. Only the Pod on `primary` serves."""
+    for name in IPS:
+        cluster.report(name, annotations={"steellb.io/interfaces": f"speaker-{name}\neth0 192.0.2.0/24\n! serving-always"})
+    cluster.service(publishNotReadyAddresses=True, externalTrafficPolicy="Local", ports=[{"port": 53, "protocol": "UDP"}])
+    made = endpoints("web", IPS)
+    for endpoint in made["endpoints"]:
+        endpoint["conditions"]["serving"] = endpoint["nodeName"] == primary
+    cluster.api.put("endpointslices", made)
+
+
+@pytest.mark.parametrize("is_elected", [True, False])
+def test_unready_pods_are_blamed_only_if_they_get_clients(cluster, is_elected):
+    publish_primary(cluster, cluster.owner if is_elected else cluster.third)
+    verdict = cluster.ask("explain", "web", "-o", "json").json["verdict"]
+    assert ("gets connections" in verdict) != is_elected, verdict
+
+
+def test_a_standby_that_waits_is_not_blamed(cluster):
+    publish_primary(cluster, cluster.owner)
+    cluster.api.delete("pods", f"speaker-{cluster.owner}", "metallb-system")
+    cluster.api.delete("servicel2statuses", cluster.owner + "web", "metallb-system")
+    verdict = cluster.expect("broken", f"not ready on {cluster.owner}, which has the serving Pod")
+    assert cluster.prober not in verdict and cluster.third not in verdict

@@ -457,6 +457,28 @@ static void explain_restart(struct plan_steps *h, const struct view *v)
     }
 }
 
+/* The elected node is silent on purpose while it waits for a speaker (announce/restart_wait.h). */
+static void note_awaited(struct plan_steps *h, const struct view *v)
+{
+    const struct plan *p = v->plan;
+    struct evidence *e = &h->evidence;
+
+    if (v->owner == NULL || e->why_silent == NULL || e->why_silent->code != PROBLEM_SPEAKER_SILENT)
+        return;
+    for (size_t i = 0; i < p->cfg->nodes.count; i++) {
+        if (p->world.nodes[i].liveness == NODE_ALIVE ||
+            string_list_has(&p->reports.silent, v->nodes[i]) ||
+            !decide_l2_serves_better(&p->world, v->decided, v->l2, i))
+            continue;
+        e->why_silent = problem_with(
+            PROBLEM(h->arena, SPEAKERS_NOT_READY, v->nodes[i],
+                    ", which has the serving Pod. The other nodes wait up to 30 s for it",
+                    "check the speaker on that node, and do not restart the others"),
+            e->why_silent->text, h->arena);
+        return;
+    }
+}
+
 static const struct problem *why_unassigned(const struct plan *p, struct arena *a)
 {
     const struct problem *none = overview_no_controller(p, a);
@@ -569,6 +591,7 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
         h->evidence.split = split;
     note_nodes(h, p, &l2);
     note_nodes(h, p, &bgp);
+    note_awaited(h, v);
     suspect_stale_routes(h, v);
     explain_sessions(h, v);
     explain_families(h, v);

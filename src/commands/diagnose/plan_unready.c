@@ -92,6 +92,24 @@ static const struct problem *stranded(const struct view *v, struct arena *a)
     return node != NULL ? node_reports_trouble(&v->plan->reports, node, a) : NULL;
 }
 
+/* Whether the election keeps all clients away from the Pods that do not serve. */
+static bool are_avoided(const struct view *v)
+{
+    if (v->owner == NULL || v->l2->grade < PODS_SERVE || v->route_count > 0 ||
+        v->decided->is_balanced || v->service->service.parts != NULL)
+        return false;
+    for (size_t i = 0; i < v->slices.count; i++) {
+        const struct endpoint_slice *slice = &v->slices.items[i]->slice;
+
+        for (size_t k = 0; k < slice->endpoint_count; k++) {
+            if (str_eq(slice->endpoints[k].node, v->owner) &&
+                endpoint_is_only_published(&slice->endpoints[k]))
+                return false;
+        }
+    }
+    return true;
+}
+
 static bool has_stopped_serving(const struct endpoint *e)
 {
     return endpoint_is_only_published(e) && !endpoint_is_serving(e);
@@ -124,6 +142,7 @@ void plan_explain_unready(struct plan_steps *h, const struct view *v, const json
 
     if (!endpoint_publishes_unready(&v->service->service))
         return;
+    to->avoids_unready = are_avoided(v);
     if (e == NULL) {
         explain_terminating(h, v, pods);
         return;

@@ -268,6 +268,8 @@ static bool is_starting(const struct evidence *e, const struct witnessed *worst)
         return false;
     if (e->not_from_here != NULL)
         return e->is_refused_here && (e->overdue == NULL || cause == CAUSE_STARTING);
+    if (cause != CAUSE_STARTING && e->avoids_unready && e->reported == NULL)
+        return false;
     if (cause == CAUSE_STARTING ||
         (e->failing != NULL && e->doubt == NULL && !does_failing_pod_answer(e, worst)))
         return true;
@@ -419,7 +421,9 @@ static void add_notes(struct service_verdict *v, const struct evidence *e, struc
 {
     if (v->is_starting && e->not_from_here != NULL)
         add_note(v, "This machine cannot connect yet");
-    if (v->state == SERVICE_HEALTHY && e->failing != NULL)
+    if (e->failing != NULL &&
+        (v->state == SERVICE_HEALTHY ||
+         (v->state == SERVICE_UNTESTED && e->avoids_unready && !v->is_starting)))
         add_note(v, e->failing->brief);
     if (e->may_await_own_ip && v->problem == e->no_endpoints)
         add_note(v, "If these Pods need the Service's IP to become ready, set "

@@ -46,6 +46,7 @@ struct evidence {
 
     /* From its Pods and their nodes. */
     const struct problem *starting;       /* a published endpoint does not serve */
+    bool avoids_unready;                  /* the elected node has no such endpoint */
     const struct problem *failing;        /* a published Pod crashes, or cannot start */
     const struct problem *overdue;        /* all such Pods were ready, or start for too long */
     const struct problem *stranded;       /* none serves: they failed, terminate or are lost */
