@@ -101,7 +101,7 @@ static bool lacks_ip(const struct service_facts *s)
 
 static bool has_all_ips(const struct service_facts *s)
 {
-    return s->ip_count == (size_t)(s->wanted * (s->has_v4 + s->has_v6));
+    return s->ip_count == (size_t)s->wanted * (s->has_v4 + s->has_v6);
 }
 
 static void look_at_service(int service)
