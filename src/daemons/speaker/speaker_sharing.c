@@ -22,7 +22,7 @@ static const char *obstacle_of(const struct speaker *sp, const struct sharer *s)
 {
     const struct relay *relay = announcer_relay(sp->announcer);
 
-    if (s->targets.count == 0)
+    if (s->targets.count == 0 || s->has_endpoint)
         return NULL;
     if (relay == NULL)
         return SPEAKER_NO_FORWARDING;
@@ -176,6 +176,7 @@ static struct sharer *add_sharer(struct speaker *sp, const struct decide_service
         .ip_count = d->addr_count,
         .blocker = problem_text(decide_sharing_obstacle(&sp->config.world, d, kept)),
         .switch_at = switch_at,
+        .has_endpoint = decide_has_endpoint(&sp->config.world, d, sp->options->node, a),
         .is_unsteered = old != NULL && old->is_unsteered,
         .failed_looks = old != NULL ? old->failed_looks : 0,
         .obstacle = old != NULL ? old->obstacle : NULL,
