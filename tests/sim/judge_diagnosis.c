@@ -291,6 +291,8 @@ static void check_cause(const struct step *s, const json_t *cause, bool is_first
     if (is_first && !names_object(s, text, cause))
         verdict_fail("D4-unnamed", "the fault is `%s %s`, but [%s]: %s", s->verb, s->target, code,
                      text);
+    if (is_first && str_eq(code, "unresolved"))
+        return; /* it names both ends of the probe, and no other problem tells them apart */
     if (culprits != 0 && (nodes_in(text) & ~culprits) != 0 && !is_about_several(code))
         verdict_fail("D4-blame", "the fault is `%s %s`, but [%s]: %s", s->verb, s->target, code,
                      text);

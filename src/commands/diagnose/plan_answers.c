@@ -209,6 +209,19 @@ static void blame_gateway(struct finding *f, const struct plan *p, size_t part, 
     f->problem = closer;
 }
 
+/* A request without a reply may have been lost at either end. */
+static void suspect_prober(struct witnessed *w, struct arena *a)
+{
+    const struct problem *p = w->finding.problem;
+
+    if (p == NULL || p->code != PROBLEM_UNRESOLVED || w->node == NULL)
+        return;
+    w->finding.problem =
+        PROBLEM(a, UNRESOLVED, p->args[1], p->args[2],
+                arena_printf(a, "%s and of the probing node %s", p->args[3], w->node));
+    w->finding.text = w->finding.problem->text;
+}
+
 static struct witnessed result_for(const struct plan_steps *h, const struct plan *p, size_t part,
                                    struct ip ip, const struct answer_sources *from)
 {
@@ -224,6 +237,7 @@ static struct witnessed result_for(const struct plan_steps *h, const struct plan
     if (w.finding.edge_count > 0 && p->cfg != NULL)
         plan_hops_name(&w.finding, &p->services[part], a);
     blame_gateway(&w.finding, p, part, a);
+    suspect_prober(&w, a);
     plan_judge_refusal(&w, &reported, h, p, part);
     if (w.finding.problem != NULL || cause_outcome(w.finding.cause) == OUTCOME_ANSWERS)
         return w;
