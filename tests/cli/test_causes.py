@@ -800,7 +800,7 @@ def unschedulable(cluster):
     (lambda c: written_by(c, "k3s"), "Another load balancer (k3s) has written 192.0.2.1", "--disable=servicelb"),
     (lambda c: written_by(c, "steellb-controller"), "No speaker reports it", "kubectl logs"),
     (lambda c: sessions_down(c, ["fir"], "192.0.2.254", "connection reset by peer"), "but other nodes have one", "add fir as a neighbor"),
-    (lambda c: sessions_down(c, list(IPS), "198.51.100.1", "no route to host"), "(no route to host)", "allow eBGP multihop on it"),
+    (lambda c: sessions_down(c, list(IPS), "198.51.100.1", "connection reset by peer"), "reset by peer)", "allow eBGP multihop on it"),
     (lambda c: sessions_down(c, list(IPS), "198.51.100.1", "peer has AS 65001, expected 65010"), "65001, expected 65010", "peerASN"),
     (lambda c: sessions_down(c, list(IPS), "192.0.2.254", "so " * 40 + "peer has AS 65001, expected 65010"), "65001, expected 65010", "AS"),
     (lambda c: sessions_down(c, ["fir"], "192.0.2.254", "peer has AS 65001, expected 65010"), "expected 65010", "Set peerASN"),
