@@ -36,3 +36,19 @@ def test_a_node_that_has_restarted_is_not_declared_unknown_to_the_router(cluster
     line = printed(cluster)[2]
     assert "AS" not in line
     assert ("as a neighbor" in line) == line.startswith("Next:  If fir has just restarted, wait") == is_suspected
+
+
+@pytest.mark.parametrize(("why", "may_need_multihop"), [("Connection refused", True), ("no route to host", False)])
+def test_a_router_in_another_subnet(cluster, why, may_need_multihop):
+    """Without multihop, BIRD refuses the connections of a distant neighbor."""
+    sessions_down(cluster, list(IPS), "198.51.100.1", why)
+    assert ("allow eBGP multihop" in printed(cluster)[2]) == may_need_multihop
+
+
+@pytest.mark.parametrize("nodes", [["fir"], list(IPS)], ids=["one node", "all nodes"])
+@pytest.mark.parametrize(("why", "words"), [("no answer to the connection attempt", ["as a neighbor", "password"]),
+                                            ("connection reset by peer", ["as a neighbor", "shut down", "address famil"])])
+def test_the_advice_covers_the_neighbor_on_the_router(cluster, nodes, why, words):
+    sessions_down(cluster, nodes, "192.0.2.254", why)
+    line = printed(cluster)[2]
+    assert all(word in line for word in words), line

@@ -129,7 +129,7 @@ const struct problem *plan_peer_down(const struct plan *p, const struct peer *pe
         return down;
     if (may_be_unknown && has_any_session(p, peer))
         code = PROBLEM_NEIGHBOR_UNKNOWN;
-    else if (kind != SESSION_END_REFUSED && kind != SESSION_END_LOST &&
+    else if (kind != SESSION_END_UNREACHABLE && kind != SESSION_END_LOST &&
              is_distant(p, peer, nodes.items[0]))
         code = PROBLEM_PEER_NOT_ADJACENT;
     return problem_with(problem_new(a, code, args), down->evidence, a);
