@@ -6,9 +6,9 @@ import time
 
 import pytest
 
-from lab.bgp import bgp_peer
+from lab.bgp import bgp_advertisement, bgp_peer
 from lab.objects import pod
-from test_causes import IPS, NAMESPACE, SelectingHandler, ago, cluster, ready, server  # noqa: F401 - fixtures
+from test_causes import IPS, NAMESPACE, SelectingHandler, ago, cluster, ready, remove, server  # noqa: F401 - fixtures
 
 CONTROLLER = {"app": "metallb", "component": "controller"}
 LOG = json.dumps({"level": "error", "msg": "cannot serve the metrics", "error": "port 9120: Address already in use"})
@@ -171,3 +171,28 @@ def test_nothing_is_installed(cluster):
     assert status.status == 1 and len(status.json["causes"]) == 1
     reject(cluster, 60)
     assert "not installed" not in problems(cluster) and "PodSecurity" in problems(cluster)
+
+
+def replace_the_only_speaker(cluster, unready_s, **more):
+    remove(cluster, "servicel2statuses")
+    cluster.service(nodes=["fir"], externalTrafficPolicy="Local")
+    made = young(pod("speaker-fir", "fir"), 8, **more)
+    made["metadata"]["creationTimestamp"] = made["status"]["conditions"][0]["lastTransitionTime"] = ago(unready_s)
+    cluster.api.put("pods", made)
+
+
+@pytest.mark.parametrize(("phase", "state"), [("Running", "untested"), ("Pending", "broken")])
+def test_a_restart_counts_from_the_start_of_the_container(cluster, phase, state):
+    replace_the_only_speaker(cluster, 45, phase=phase)
+    cluster.expect(state)
+
+
+@pytest.mark.parametrize(("more", "peers", "state"), [
+    ({}, [], "untested"), ({"enableGracefulRestart": False}, [], "broken"), ({}, ["plain"], "broken"),
+    ({"nodeSelectors": [{"matchLabels": {"rack": "other"}}]}, [], "broken")])
+def test_a_router_may_keep_the_route_of_a_restarting_speaker(cluster, more, peers, state):
+    remove(cluster, "l2advertisements")
+    cluster.api.put("bgppeers", bgp_peer("plain", "192.0.2.253"), bgp_peer("tor", "192.0.2.254", **{"enableGracefulRestart": True, **more}))
+    cluster.api.put("bgpadvertisements", bgp_advertisement(peers=peers))
+    replace_the_only_speaker(cluster, 8)
+    cluster.expect(state, "is being replaced")

@@ -124,10 +124,20 @@ static bool is_being_deleted(const json_t *pod)
            time(NULL) < deadline_ns / NS_PER_SEC + RESTART_S;
 }
 
+/* A Pod is also unready while its image is pulled, so the start of its container counts too. */
+static bool is_new(const json_t *pod)
+{
+    const json_t *status = json_array_get(workload_at(pod, "status.containerStatuses"), 0);
+    int64_t started_ns;
+
+    return workload_unready_s(pod) < RESTART_S ||
+           (timestamp_parse(&started_ns, workload_text(status, "state.running.startedAt")) &&
+            time(NULL) < started_ns / NS_PER_SEC + RESTART_S);
+}
+
 static bool is_restarting(const struct plan *p, const json_t *pod)
 {
-    return (is_being_deleted(pod) ||
-            (workload_is_warming_up(pod) && workload_unready_s(pod) < RESTART_S)) &&
+    return (is_being_deleted(pod) || (workload_is_warming_up(pod) && is_new(pod))) &&
            !string_list_has(&p->reports.silent, node_of(pod)) &&
            !node_reports_is_lost(&p->reports, node_of(pod));
 }

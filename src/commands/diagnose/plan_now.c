@@ -435,6 +435,24 @@ static bool awaits_node(const struct view *v, int node, struct arena *a)
            (bgp.nodes != NULL && bgp.nodes[node].reason == BGP_OK);
 }
 
+/* Whether the node sends the Service's route to a router that may keep it during a restart. */
+static bool has_graceful_peer(const struct view *v, size_t node, struct arena *a)
+{
+    const struct snapshot *cfg = v->plan->cfg;
+    size_t count;
+    const struct bgp_ad *ads =
+        decide_bgp_ads(v->decided, &(struct bgp_node_verdict){.reason = BGP_OK}, node, a, &count);
+
+    for (size_t i = 0; i < cfg->peer_count; i++) {
+        for (size_t k = 0; cfg->peers[i].graceful_restart && k < count; k++) {
+            if (bitset_has(&cfg->peers[i].nodes, node) &&
+                decide_adv_allows_peer(ads[k].adv, &cfg->peers[i]))
+                return true;
+        }
+    }
+    return false;
+}
+
 /* The node goes on forwarding, so only the loss of a route stops all clients. */
 static void explain_restart(struct plan_steps *h, const struct view *v)
 {
@@ -451,7 +469,8 @@ static void explain_restart(struct plan_steps *h, const struct view *v)
                     ", because its Pod is being replaced",
                     "wait until it runs. To avoid this gap, let another node announce the Service, "
                     "which with externalTrafficPolicy Local needs a Pod there"));
-        h->evidence.is_routed = v->verdict->pool->bgp_count > 0;
+        h->evidence.loses_route =
+            v->verdict->pool->bgp_count > 0 && !has_graceful_peer(v, (size_t)node, h->arena);
         h->evidence.doubt = h->evidence.restarting;
         return;
     }

@@ -110,12 +110,12 @@ static struct service_verdict unannounced(const struct evidence *e, struct arena
         return broken(e, " is not announced yet", e->waiting, a);
     if (e->no_session != NULL && e->needs_session)
         return broken(e, " is not announced", e->no_session, a);
-    if (e->restarting != NULL && e->is_routed)
+    if (e->restarting != NULL && e->loses_route)
         return broken(e, " is not announced", e->restarting, a);
     if (e->restarting != NULL)
         return stated(e, SERVICE_UNTESTED,
-                      " is not announced for a moment, so only clients that already know the "
-                      "node's MAC address reach it",
+                      " is not announced for a moment, so clients reach it only through a cached "
+                      "MAC address or a route that the router keeps",
                       e->restarting, a);
     if (is_unreported(e))
         return broken(e, " is not announced, though it should be",
