@@ -101,3 +101,33 @@ def test_a_namespace_option_does_not_hide_the_pools(steellb, checkout):
     assert steellb("-n", "shop", "explain", "web", "-f", old).status == 0
     result = steellb("plan", "--metallb-namespace=shop", "--against", old, "-f", new)
     assert result.status == 2 and "shop has no IPAddressPool, but metallb-system does" in result.err
+
+
+def release(name="theirs", kind="HelmRelease", **more):
+    return {"apiVersion": "argoproj.io/v1alpha1" if kind == "Application" else "helm.toolkit.fluxcd.io/v2", "kind": kind,
+            "metadata": {"name": name, "namespace": name + "-system"}, **more}
+
+
+def values(**given):
+    return release(spec={"values": given})
+
+
+def application(ip):
+    return release(kind="Application", spec={"source": {"helm": {"valuesObject": {"service": {"loadBalancerIP": ip}}}}})
+
+
+@pytest.mark.parametrize(("kind", "before", "after", "status"), [
+    (None, values(replicas=1), values(service={"type": "ClusterIP"}), 4),
+    (None, values(replicas=1), release(**{"$patch": "delete"}), 4),
+    (None, values(addresses=[HOME]), values(addresses=[OTHER]), 4),
+    (None, values(annotations={"metallb.io/address-pool": "a"}), values(annotations={"metallb.io/address-pool": "b"}), 4),
+    (None, application("192.0.2.9"), application("192.0.2.10"), 4),
+    ("Helm.*", values(loadBalancerIP="192.0.2.9"), values(loadBalancerIP="192.0.2.10"), 4),
+    ("Deploy.*", values(loadBalancerIP="192.0.2.9"), values(loadBalancerIP="192.0.2.10"), 0),
+    (None, values(replicas=1), values(replicas=2), 0),
+    *((None, release(name, spec={"interval": "1m"}), release(name, spec={"interval": "5m"}), 0) for name in ("metallb", "loadbalancer"))])
+def test_a_patch_for_a_remote_release(steellb, checkout, kind, before, after, status):
+    target = {"target": {"kind": kind, "name": "theirs"}} if kind else {}
+    old, new = (checkout(name, resources=["all.yaml", REMOTE], patches=[{**target, "patch": json.dumps(patch)}])
+                for name, patch in (("old", before), ("new", after)))
+    assert steellb("plan", "--against", old, "-f", new).status == status

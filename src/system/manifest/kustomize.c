@@ -4,16 +4,11 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "manifest/kustomize_limits.h"
+#include "manifest/patch_scope.h"
 #include "manifest/repository_int.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-bool kustomize_is_file_name(const char *name)
-{
-    return str_eq(name, "kustomization.yaml") || str_eq(name, "kustomization.yml") ||
-           str_eq(name, "Kustomization");
-}
 
 static void add_patch(struct kustomization *k, struct kustomize_patch patch)
 {
@@ -353,24 +348,6 @@ static void patch_one(struct built *b, struct document *d, const struct document
     d->line = patch->line;
 }
 
-/* A target without a kind may be of any kind. */
-static bool may_change_an_ip(const char *kind, const json_t *patch)
-{
-    static const enum object_kind kinds[] = {OBJ_IP_ADDRESS_POOL, OBJ_L2_ADVERTISEMENT,
-                                             OBJ_BGP_ADVERTISEMENT, OBJ_BGP_PEER};
-    CLEANUP(xfreep) char *text = json_dumps(patch, 0);
-
-    for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
-        if (str_eq(kind, object_kind_name(kinds[i])))
-            return true;
-    }
-    if (text == NULL || (*kind != '\0' && !str_eq(kind, object_kind_name(OBJ_SERVICE)) &&
-                         !str_eq(kind, "HelmRelease")))
-        return false;
-    return strcasestr(text, "loadBalancer") != NULL || strstr(text, "metallb") != NULL ||
-           (*kind == '\0' && strstr(text, "addresses") != NULL);
-}
-
 static void check_targets(struct built *b, size_t from, const struct document *patch)
 {
     const char *kind =
@@ -383,7 +360,7 @@ static void check_targets(struct built *b, size_t from, const struct document *p
         else if (!manifest_is_settled(b->items[i].json))
             note_unsupported(b, kustomize_unsupported_target(patch, &b->items[i]));
     }
-    if (matches == 0 && b->has_unknown_objects && may_change_an_ip(kind, patch->json))
+    if (matches == 0 && b->has_unknown_objects && patch_may_change_an_ip(kind, patch->json))
         note_unsupported(b, "a patch for an object of a remote resource or a chart");
     if (patch->target == NULL && matches > 1)
         note_unsupported(b, "a patch whose name exists in several namespaces");

@@ -11,8 +11,6 @@
 
 #include "base/macro.h"
 
-bool kustomize_is_file_name(const char *name);
-
 /* One entry of `patches`, `patchesStrategicMerge` or `patchesJson6902`. */
 struct kustomize_patch {
     const char *path; /* a file, relative to the folder; NULL: `text` has the patch */

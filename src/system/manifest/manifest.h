@@ -72,6 +72,7 @@ struct manifest {
 
 /* Is a file with this name read as a manifest in a folder? */
 bool manifest_is_file_name(const char *name);
+bool kustomize_is_file_name(const char *name);
 
 void manifest_init(struct manifest *m, const char *namespace);
 /* For files of a Git repository, see manifest/repository.h. `finds_namespace`: `namespace` is only

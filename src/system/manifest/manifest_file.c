@@ -509,6 +509,12 @@ bool manifest_is_file_name(const char *name)
     return false;
 }
 
+bool kustomize_is_file_name(const char *name)
+{
+    return str_eq(name, "kustomization.yaml") || str_eq(name, "kustomization.yml") ||
+           str_eq(name, "Kustomization");
+}
+
 /* --- files and folders --- */
 
 typedef int (*documents_fn)(struct input_bytes *s, document_fn fn, void *arg, struct err *err);

@@ -120,3 +120,25 @@ bool patch_concerns_us(const json_t *target, const json_t *body)
         return true;
     return is_open && body_may_be_ours(body);
 }
+
+bool patch_may_change_an_ip(const char *kind, const json_t *body)
+{
+    static const enum object_kind kinds[] = {OBJ_IP_ADDRESS_POOL, OBJ_L2_ADVERTISEMENT,
+                                             OBJ_BGP_ADVERTISEMENT, OBJ_BGP_PEER};
+    static const char *const words[] = {"loadBalancer", "metallb.", "addresses", "ClusterIP",
+                                        "NodePort"};
+    CLEANUP(json_decrefp) json_t *fields = json_deep_copy(body);
+    CLEANUP(xfreep) char *text = NULL;
+    bool has_word = str_eq(json_member_text(body, "$patch"), "delete");
+
+    for (size_t i = 0; *kind != '\0' && i < ARRAY_SIZE(kinds); i++) {
+        if (may_match(kind, object_kind_name(kinds[i])))
+            return true;
+    }
+    (void)json_object_del(json_object_get(fields, "metadata"), "name");
+    (void)json_object_del(json_object_get(fields, "metadata"), "namespace");
+    text = json_dumps(fields, 0);
+    for (size_t i = 0; text != NULL && i < ARRAY_SIZE(words); i++)
+        has_word |= strcasestr(text, words[i]) != NULL;
+    return has_word && (may_match(kind, object_kind_name(OBJ_SERVICE)) || may_be_release(kind));
+}

@@ -3,7 +3,6 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "manifest/kustomize.h"
 #include "manifest/manifest_documents.h"
 #include "manifest/manifest_int.h"
 #include "manifest/template_text.h"
