@@ -31,7 +31,7 @@ class HealthCheck(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.send_response(200 if self.server.body["localEndpoints"] else 503)
         self.end_headers()
-        self.wfile.write(json.dumps(self.server.body, indent=1).encode())
+        self.wfile.write(self.server.body.get("text", json.dumps(self.server.body, indent=1)).encode())  # kube-router sends text
 
     def log_message(self, *_):
         pass
@@ -109,6 +109,9 @@ def test_it_connects_without_exec(desk, kubectl):
     (True, {"localEndpoints": 0, "serviceProxyHealthy": True}, "kube-proxy on oak reports no local endpoint", "--hostname-override"),
     (False, {"localEndpoints": 0}, "kube-proxy on oak reports no local endpoint", "--hostname-override"),
     (True, {"localEndpoints": 1, "serviceProxyHealthy": True}, "it can connect to the Service itself", "Allow forwarded traffic"),
+    (True, {"localEndpoints": 1, "serviceProxyHealthy": False}, "it can connect to the Service itself", "Allow forwarded traffic"),
+    (True, {"localEndpoints": 0, "serviceProxyHealthy": False}, "reports no local endpoint", "Unless the Pod has just changed"),
+    (True, {"localEndpoints": 1, "text": "1 Service Endpoints found"}, "no count of endpoints", "If the status is 200"),
     (True, None, "gives this machine no", f"http://192.0.2.3:{HEALTH_PORT}/healthz")])
 def test_a_node_drops_the_clients_of_a_local_service(desk, has_exec, health, cause, step):
     found = {"address": VIP, "port": 80, "cause": "silent", "text": "RESULT", "tried": 8, "passed": 0,
@@ -124,9 +127,10 @@ def test_a_node_drops_the_clients_of_a_local_service(desk, has_exec, health, cau
         desk.health_check(**health)
     done = desk.ask("explain", "web", "-o", "json")
     assert done.returncode == 1 and cause in done.json["summary"]["cause"] and step in done.json["summary"]["next"]
+    assert ("is not healthy" in done.json["summary"]["evidence"]) == ((health or {}).get("serviceProxyHealthy") is False)
 
 
-def route_to_elm(desk, ip):
+def route_to_elm(desk, ip, policy="Local"):
     """Only elm announces the IP, by BGP. The mock hop test succeeds, and sees no client."""
     api = desk.cluster.api
     remove(desk.cluster, "l2advertisements", "servicel2statuses")
@@ -136,7 +140,7 @@ def route_to_elm(desk, ip):
     api.put("servicebgpstatuses", {"apiVersion": "metallb.io/v1beta1", "kind": "ServiceBGPStatus",
                                    "metadata": {"name": "elm", "namespace": NAMESPACE},
                                    "status": {"node": "elm", "serviceName": "web", "serviceNamespace": "default", "peers": ["tor"]}})
-    desk.cluster.service(ip=ip, nodes=["elm"], externalTrafficPolicy="Local", ipFamilies=["IPv6" if ":" in ip else "IPv4"],
+    desk.cluster.service(ip=ip, nodes=["elm"], externalTrafficPolicy=policy, ipFamilies=["IPv6" if ":" in ip else "IPv4"],
                          clusterIPs=["2001:db8:ff::1" if ":" in ip else "198.18.255.1"])
     found = {"address": ip, "port": 80, "cause": "accepted", "text": "RESULT", "tried": 8, "passed": 8,
              "edges": [{"hop": "proxy", "node": "elm", "tried": 8, "passed": 8}]}
@@ -145,6 +149,7 @@ def route_to_elm(desk, ip):
 
 @pytest.mark.parametrize(("ip", "hop", "named"), [
     ("198.51.100.1", IPS["oak"], "node oak (192.0.2.3), which does not announce it"),
+    ("198.51.100.1", VIP, VIP),
     ("2001:db8:1::1", "fe80::3", "fe80::3")])
 def test_an_icmp_redirect_leads_to_another_node(desk, ip, hop, named):
     net = desk.net
@@ -161,7 +166,8 @@ def test_an_icmp_redirect_leads_to_another_node(desk, ip, hop, named):
     until(lambda: sender.sendto(b"x", (ip, 9)) and f"via {hop} " in net.run("desk", "ip", "route", "get", ip), 20, "the redirect")
     done = desk.ask("explain", "web")
     assert f"ICMP redirect makes this machine send the packets for {ip} to {named}" in done.stdout
-    assert done.returncode == 1 or "node" not in named
+    assert ("Cause: An ICMP redirect" in done.stdout) == ("node" in named), "another host may be the right router"
+    assert done.returncode == (":" not in ip), "this machine is in a subnet of the nodes only in IPv4"
     net.run("desk", *re.search(r"`(ip -. route flush[^`]*)`", done.stdout)[1].split())
     assert f"via {router} " in net.run("desk", "ip", "route", "get", ip), "the advice works"
 
@@ -171,3 +177,16 @@ def test_a_static_route_leads_to_another_node(desk):
     desk.net.run("desk", "ip", "route", "add", "198.51.100.0/24", "via", IPS["oak"])
     done = desk.ask("explain", "web")
     assert done.returncode == 1 and "has a route that sends the packets for 198.51.100.1 to node oak" in done.stdout
+
+
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_any_live_node_forwards_with_the_policy_cluster(desk, is_lost):
+    route_to_elm(desk, "198.51.100.1", "Cluster")
+    if is_lost:
+        desk.cluster.silence("oak")
+        for name in "elm", "fir":
+            desk.cluster.report(name, misses=["oak"])
+    desk.net.run("desk", "ip", "route", "add", "198.51.100.0/24", "via", IPS["oak"])
+    done = desk.ask("explain", "web", "-o", "json")
+    assert "has a route that sends the packets for 198.51.100.1 to node oak" in done.json["verdict"]
+    assert ("has a route" in done.json["summary"]["cause"]) == is_lost

@@ -202,7 +202,8 @@ static const struct problem *routed_elsewhere(const struct testing *t, struct ip
 }
 
 /* A node that does not announce the IP, or any host that an ICMP redirect has named. In IPv6, a
- * redirect names a link-local address, which does not identify a node. */
+ * redirect names a link-local address, which does not identify a node. Another router, or a node
+ * that forwards to any Pod, may well deliver the packets, so these are only noted. */
 static const struct problem *wrong_next_hop(const struct testing *t, size_t service, struct ip ip)
 {
     const struct ip via = own_gateway_to(ip, false), configured = own_gateway_to(ip, true);
@@ -214,14 +215,20 @@ static const struct problem *wrong_next_hop(const struct testing *t, size_t serv
                          ? arena_printf(t->arena, "node %s (%s), which does not announce it", node,
                                         ip_format(via).s)
                          : arena_strdup(t->arena, ip_format(via).s);
+    const struct problem *p =
+        node != NULL ? PROBLEM(t->arena, ROUTED_TO_OTHER_NODE, ip_format(ip).s, to) : NULL;
 
     if (via.family == IP_NONE || ip_eq(via, ip) ||
         (node != NULL &&
          (string_list_has(&routing, node) || str_eq(node, plan_owner(t->plan, service)))))
         return NULL;
     if (configured.family != IP_NONE && !ip_eq(via, configured))
-        return PROBLEM(t->arena, REDIRECTED, ip_format(ip).s, to, ip.family == IP_V4 ? "-4" : "-6");
-    return node != NULL ? PROBLEM(t->arena, ROUTED_TO_OTHER_NODE, ip_format(ip).s, to) : NULL;
+        p = PROBLEM(t->arena, REDIRECTED, ip_format(ip).s, to, ip.family == IP_V4 ? "-4" : "-6");
+    if (node != NULL &&
+        (decide_is_local(t->service) || node_reports_is_lost(&t->plan->reports, node)))
+        return p;
+    t->steps->evidence.next_hop = p;
+    return NULL;
 }
 
 static void note_failure(const struct testing *t, size_t service, const struct own_connection *own,
@@ -503,7 +510,7 @@ static bool has_ready_pod(const struct testing *t, const char *node, enum ip_fam
 }
 
 /* With externalTrafficPolicy Local, the proxy drops clients unless it knows a Pod on its node.
- * Returns the problem if that remains possible, because its health check gives no result. */
+ * Returns the problem if that remains possible, because its health check gives no count. */
 static const struct problem *ask_proxy(const struct testing *t, const char *node,
                                        enum ip_family family)
 {
@@ -524,9 +531,10 @@ static const struct problem *ask_proxy(const struct testing *t, const char *node
     plan_step_add(t->steps, "proxy", json_integer_value(count) > 0 ? MARK_OK : MARK_BROKEN,
                   "the health check on %s reports localEndpoints: %" JSON_INTEGER_FORMAT, node,
                   json_integer_value(count));
-    if (*defect == NULL && json_is_false(json_object_get(reply, "serviceProxyHealthy")))
-        *defect = PROBLEM(t->arena, PROXY_UNHEALTHY, node);
-    else if (*defect == NULL && json_integer_value(count) == 0)
+    if (json_is_false(json_object_get(reply, "serviceProxyHealthy"))) /* of the whole proxy */
+        plan_suspect(t->steps, (struct suspect){.problem = PROBLEM(t->arena, PROXY_UNHEALTHY, node),
+                                                .when = IF_PORT_FAILS});
+    if (*defect == NULL && json_integer_value(count) == 0)
         *defect = PROBLEM(t->arena, PROXY_SEES_NO_POD, node);
     return NULL;
 }

@@ -90,6 +90,7 @@ struct evidence {
     struct ip unreached_ip;
     bool is_refused_here;
     const struct problem *own_cause; /* why it could not, if that is certain */
+    const struct problem *next_hop;  /* a redirect or a route of this machine that may be right */
     bool is_near;                    /* it is in the subnet of a node */
 };
 
