@@ -77,6 +77,7 @@ def publish_primary(cluster, primary):
     made = endpoints("web", IPS)
     for endpoint in made["endpoints"]:
         endpoint["conditions"]["serving"] = endpoint["nodeName"] == primary
+        endpoint["targetRef"] = {"kind": "Pod", "name": "web-" + endpoint["nodeName"]}
     cluster.api.put("endpointslices", made)
 
 
@@ -87,9 +88,19 @@ def test_unready_pods_are_blamed_only_if_they_get_clients(cluster, is_elected):
     assert ("gets connections" in verdict) != is_elected, verdict
 
 
+@pytest.mark.parametrize("spared", [0, 1, 2])
+def test_the_named_pod_is_on_the_announcing_node(cluster, spared):
+    publish_primary(cluster, None)
+    cluster.speaker(list(IPS)[spared], "False")
+    [owner] = (each["node"] for each in cluster.ask("plan", "-o", "json").json["services"][0]["layer2"])
+    cluster.api.delete("servicel2statuses", cluster.owner + "web", "metallb-system")
+    cluster.announce(owner)
+    assert f"Pod web-{owner} gets connections" in cluster.ask("explain", "web", "-o", "json").json["verdict"]
+
+
 def test_a_standby_that_waits_is_not_blamed(cluster):
     publish_primary(cluster, cluster.owner)
     cluster.api.delete("pods", f"speaker-{cluster.owner}", "metallb-system")
     cluster.api.delete("servicel2statuses", cluster.owner + "web", "metallb-system")
-    verdict = cluster.expect("broken", f"not ready on {cluster.owner}, which has the serving Pod")
-    assert cluster.prober not in verdict and cluster.third not in verdict
+    cluster.expect("broken", f"not ready on {cluster.owner}, which has the serving Pod")
+    assert "stuck" not in cluster.ask("explain", "web", "-v").out

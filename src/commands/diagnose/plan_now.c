@@ -489,11 +489,10 @@ static void note_awaited(struct plan_steps *h, const struct view *v)
             string_list_has(&p->reports.silent, v->nodes[i]) ||
             !decide_l2_serves_better(&p->world, v->decided, v->l2, i))
             continue;
-        e->why_silent = problem_with(
+        e->why_silent =
             PROBLEM(h->arena, SPEAKERS_NOT_READY, v->nodes[i],
                     ", which has the serving Pod. The other nodes wait up to 30 s for it",
-                    "check the speaker on that node, and do not restart the others"),
-            e->why_silent->text, h->arena);
+                    "check the speaker on that node, and do not restart the others");
         return;
     }
 }

@@ -92,22 +92,25 @@ static const struct problem *stranded(const struct view *v, struct arena *a)
     return node != NULL ? node_reports_trouble(&v->plan->reports, node, a) : NULL;
 }
 
-/* Whether the election keeps all clients away from the Pods that do not serve. */
-static bool are_avoided(const struct view *v)
+/* Whether all clients go to the Pods of the node that announces the IP by Layer 2. */
+static bool has_one_node(const struct view *v)
 {
-    if (v->owner == NULL || v->l2->grade < PODS_SERVE || v->route_count > 0 ||
-        v->decided->is_balanced || v->service->service.parts != NULL)
-        return false;
+    return v->owner != NULL && decide_is_local(v->decided) && v->route_count == 0 &&
+           !v->decided->is_balanced && v->decided->sharing == NULL &&
+           v->service->service.parts == NULL;
+}
+
+static const struct endpoint *find_on_owner(const struct view *v, endpoint_test_fn *test)
+{
     for (size_t i = 0; i < v->slices.count; i++) {
         const struct endpoint_slice *slice = &v->slices.items[i]->slice;
 
         for (size_t k = 0; k < slice->endpoint_count; k++) {
-            if (str_eq(slice->endpoints[k].node, v->owner) &&
-                endpoint_is_only_published(&slice->endpoints[k]))
-                return false;
+            if (str_eq(slice->endpoints[k].node, v->owner) && test(&slice->endpoints[k]))
+                return &slice->endpoints[k];
         }
     }
-    return true;
+    return NULL;
 }
 
 static bool has_stopped_serving(const struct endpoint *e)
@@ -138,11 +141,12 @@ void plan_explain_unready(struct plan_steps *h, const struct view *v, const json
     const json_t *pod = e != NULL ? workload_worst_pod(pods, true, h->arena) : NULL;
     const json_t *overdue = e != NULL ? all_overdue(pods) : NULL;
     const struct problem *failed = e != NULL ? first_failed(pods, h->arena) : NULL;
+    const struct endpoint *used = has_one_node(v) ? find_on_owner(v, endpoint_is_starting) : NULL;
     struct evidence *to = &h->evidence;
 
     if (!endpoint_publishes_unready(&v->service->service))
         return;
-    to->avoids_unready = are_avoided(v);
+    to->avoids_unready = has_one_node(v) && find_on_owner(v, endpoint_is_only_published) == NULL;
     if (e == NULL) {
         explain_terminating(h, v, pods);
         return;
@@ -152,7 +156,9 @@ void plan_explain_unready(struct plan_steps *h, const struct view *v, const json
             plan_step_problem(h, "endpoint", MARK_BROKEN, workload_not_ready(pod, h->arena));
     if (overdue != NULL)
         to->overdue = overdue_problem(overdue, h->arena);
-    to->starting = starting_problem(e, pod, h->arena);
+    to->starting = used != NULL && !str_empty(used->pod)
+                       ? starting_problem(used, workload_named(pods, used->pod), h->arena)
+                       : starting_problem(e, pod, h->arena);
     to->lacks_serving = endpoint_find(v->slices, endpoint_is_serving) == NULL;
     if (to->lacks_serving)
         to->stranded = stranded(v, h->arena);
