@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from lab import netns
+from lab import lan, netns
 from lab.folder import endpoints, service
 from lab.speakers import Speakers, natural_owner
 from lab.spread import Spread
@@ -81,3 +81,22 @@ def test_an_unready_pod_waits_for_the_speaker_of_the_serving_one(site):
     site.stop("oak", deletes_pod=True)
     site.cut("oak")
     site.wire.until_owned(ALONE, "elm", timeout=20)
+
+
+def test_no_probe_blames_the_node_that_waits(net):
+    if reason := netns.missing(("ip", "nft")):
+        pytest.skip(reason)
+    names = [*NODES, "fir"]
+    with Spread(net, names, names) as site, Speakers(net, None, names) as wire:
+        site.api.put("services", {**service("db", externalTrafficPolicy="Local", publishNotReadyAddresses=True),
+                                  "status": {"loadBalancer": {"ingress": [{"ip": ALONE}]}}})
+        put_pods(site, oak=[True], elm=[False], fir=[False])
+        site.start(flags=["--probe-interval=1s"])
+        site.until_active()
+        wire.until_owned(ALONE, "oak")
+        site.stop("oak", deletes_pod=True)
+        time.sleep(2)  # a probe that began before ends
+        wire.ear.frames()
+        time.sleep(3)
+        askers = {wire.names[source] for _, source, _, _, target in map(lan.arp_fields, wire.ear.frames()) if target == ALONE}
+        assert askers <= {"oak"}  # its kernel may still be routing an earlier probe

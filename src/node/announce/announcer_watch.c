@@ -24,7 +24,8 @@ static uint32_t keeping_asker(const struct announcer *a, const struct announced 
     return decide_announcer_hash(peer);
 }
 
-/* A node gets no answer for an address that it announces itself. */
+/* A node gets no answer for an address that it announces itself, or whose winner waits for a
+ * speaker. */
 static struct monitor_wish wish_of(const struct announcer *a, const struct announced *s,
                                    const struct node_verdict *verdict,
                                    uint16_t ports[DECIDE_PORTS_MAX])
@@ -33,7 +34,7 @@ static struct monitor_wish wish_of(const struct announcer *a, const struct annou
     const bool has_affinity =
         str_eq(verdict->service.service->service.session_affinity, "ClientIP");
 
-    if ((!verdict->asks && keeper == 0) || announced_by(s, ANNOUNCE_LAYER2))
+    if ((!verdict->asks && keeper == 0) || announced_by(s, ANNOUNCE_LAYER2) || s->awaited_node != 0)
         return (struct monitor_wish){.keeps_source = decide_is_local(&verdict->service),
                                      .slices = verdict->service.slices,
                                      .has_affinity = has_affinity};
