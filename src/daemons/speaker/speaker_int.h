@@ -207,7 +207,7 @@ struct sharer {
     const char *obstacle; /* of the last look; a constant */
     bool is_unsteered;    /* the obstacle has lasted */
     bool can_steer;       /* or need not; as of the last grouping */
-    bool has_endpoint;     /* on this node, which gets the traffic if it cannot be steered */
+    bool has_endpoint;    /* on this node, which gets the traffic if it cannot be steered */
 };
 
 /* A Service with ANNOTATION_BALANCE: speaker_balancing.c. */

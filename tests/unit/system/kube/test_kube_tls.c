@@ -167,29 +167,29 @@ static const struct form {
         *id; /* one byte as its key identifier, which the certificates that it signs repeat */
     bool has_expired, is_version_1;
 } forms[] = {
-    {'O', 0, 'O', "kubernetes", IS_CA},                      /* old */
-    {'N', 1, 'N', "kubernetes", IS_CA, .id = "01"},          /* new */
-    {'S', 2, 'S', "kubernetes", IS_CA},                      /* a stranger */
-    {'F', 2, 'F', "kubernetes", IS_CA, .id = "01"},          /* with the identifier of N */
-    {'R', 1, 'R', "kubernetes", IS_CA, .id = "02"},          /* N, issued again */
-    {'E', 0, 'E', "kubernetes", IS_CA, .has_expired = true}, /* these are forms of O */
-    {'L', 0, 'L', "kubernetes", "critical,CA:FALSE"},
-    {'U', 0, 'U', "kubernetes", IS_CA, "digitalSignature"},
-    {'K', 0, 'K', "kubernetes", NULL, "keyCertSign"},
-    {'V', 0, 'V', "kubernetes", .is_version_1 = true},
-    {'C', 0, 'C', "Kubernetes", IS_CA},
-    {'P', 0, 'P', "kubernetes", IS_CA ",pathlen:0"},
-    {'Q', 1, 'Q', "kubernetes", IS_CA ",pathlen:0", .id = "03"}, /* these are forms of N */
-    {'X', 1, 'X', "kubernetes", IS_CA, .id = "04", .has_expired = true},
-    {'I', 3, 'O', "intermediate", IS_CA},
-    {'J', 2, 'N', "intermediate", IS_CA},
-    {'M', 3, 'O', "intermediate", "critical,CA:FALSE"},
-    {'o', 4, 'O', "server"},
-    {'n', 4, 'N', "server"},
-    {'s', 4, 'S', "server"},
-    {'i', 4, 'I', "server"},
-    {'j', 4, 'J', "server"},
-    {'e', 4, 'O', "server", .has_expired = true},
+    {'O', 0, 'O', .name = "kubernetes", IS_CA},                      /* old */
+    {'N', 1, 'N', .name = "kubernetes", IS_CA, .id = "01"},          /* new */
+    {'S', 2, 'S', .name = "kubernetes", IS_CA},                      /* a stranger */
+    {'F', 2, 'F', .name = "kubernetes", IS_CA, .id = "01"},          /* with the identifier of N */
+    {'R', 1, 'R', .name = "kubernetes", IS_CA, .id = "02"},          /* N, issued again */
+    {'E', 0, 'E', .name = "kubernetes", IS_CA, .has_expired = true}, /* these are forms of O */
+    {'L', 0, 'L', .name = "kubernetes", "critical,CA:FALSE"},
+    {'U', 0, 'U', .name = "kubernetes", IS_CA, "digitalSignature"},
+    {'K', 0, 'K', .name = "kubernetes", NULL, "keyCertSign"},
+    {'V', 0, 'V', .name = "kubernetes", .is_version_1 = true},
+    {'C', 0, 'C', .name = "Kubernetes", IS_CA},
+    {'P', 0, 'P', .name = "kubernetes", IS_CA ",pathlen:0"},
+    {'Q', 1, 'Q', .name = "kubernetes", IS_CA ",pathlen:0", .id = "03"}, /* these are forms of N */
+    {'X', 1, 'X', .name = "kubernetes", IS_CA, .id = "04", .has_expired = true},
+    {'I', 3, 'O', .name = "intermediate", IS_CA},
+    {'J', 2, 'N', .name = "intermediate", IS_CA},
+    {'M', 3, 'O', .name = "intermediate", "critical,CA:FALSE"},
+    {'o', 4, 'O', .name = "server"},
+    {'n', 4, 'N', .name = "server"},
+    {'s', 4, 'S', .name = "server"},
+    {'i', 4, 'I', .name = "server"},
+    {'j', 4, 'J', .name = "server"},
+    {'e', 4, 'O', .name = "server", .has_expired = true},
 };
 
 static const struct {
