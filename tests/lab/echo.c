@@ -3,7 +3,7 @@
 // A server for Pods that answers each TCP or UDP message with ".". For two seconds after SIGTERM it
 // answers "E", which asks the client to close its connection. "echo busy" only uses CPU time.
 // The TCP message "N" also gets the host's name, after that character. "echo slow" needs START_S
-// seconds until it listens.
+// seconds until it listens. The TCP message "X" makes it crash.
 //
 // "echo named" ignores SIGTERM, and takes lines that consist of a verb and a text. It answers with
 // the text and the host's name. After the verb "C" it closes the connection, and after "R" it
@@ -55,6 +55,8 @@ static ssize_t answer_tcp(int fd, char request)
 {
     char reply[128] = {is_ending ? 'E' : '.'};
 
+    if (request == 'X')
+        _exit(1);
     if (request == 'N')
         gethostname(reply + 1, sizeof(reply) - 2);
     return send(fd, reply, strlen(reply), MSG_NOSIGNAL);
