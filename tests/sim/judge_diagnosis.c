@@ -21,8 +21,9 @@ static struct {
     const struct circumstances *now;
     bool awaits_rest;
     bool was_overdue[SERVICES];
-    int64_t muted_at;   /* the last time that a speaker on the LAN lacked the API server */
-    int64_t evicted_at; /* the last deletion of a ServiceL2Status */
+    int64_t remote_at[SERVICES]; /* the last time that only remote nodes might announce it */
+    int64_t muted_at;            /* the last time that a speaker on the LAN lacked the API server */
+    int64_t evicted_at;          /* the last deletion of a ServiceL2Status */
 } state = {.muted_at = LONG_AGO};
 
 static void count(enum applied what)
@@ -146,6 +147,12 @@ static bool may_be_remote(int service)
            (able & facts()->nodes[LAYER2][pool] & state.now->healthy) == 0;
 }
 
+/* The edit that lets a node on the LAN announce it takes SETTLE_NS to show, like any other. */
+static bool was_remote(int service)
+{
+    return may_be_remote(service) || clock_now() < state.remote_at[service] + SETTLE_NS;
+}
+
 static bool is_overdue(int service)
 {
     const struct outage o = outage_of(service);
@@ -153,9 +160,9 @@ static bool is_overdue(int service)
 
     if (o.lacks_ip)
         return true;
-    if (may_be_remote(service) && (network_topology()->remote & network_topology()->crowded) != 0)
+    if (was_remote(service) && (network_topology()->remote & network_topology()->crowded) != 0)
         return false;
-    if (is_calm() && !is_in_rollout() && !may_be_remote(service))
+    if (is_calm() && !is_in_rollout() && !was_remote(service))
         return o.down_for >= SETTLE_NS;
     if (o.down_for < (incidents()->single != NULL ? NOTICE_NS : NOTICE_SEVERAL_NS) ||
         clock_now() < state.muted_at + NOTICE_NS)
@@ -175,7 +182,7 @@ static void check_outage(const struct answers *a, int service)
     if (o.ip.family != IP_NONE && !o.has_answered && !is_calm() &&
         has_note(a, service, "does not respond to probes"))
         return;
-    if (may_be_remote(service) && has_note(a, service, "subnet"))
+    if (was_remote(service) && has_note(a, service, "subnet"))
         return;
     if (cause_with(a, service) == NULL || a->status.exit_status == 0)
         verdict_fail("D2-unnamed", "s%d has been down at %s for %.1f s, but: %s", service,
@@ -428,8 +435,11 @@ void diagnosis_look(const struct circumstances *c, bool is_at_rest)
     outages_look();
     look_at_speakers();
     for (int i = 0; i < SERVICES; i++) {
-        const bool is_late = outage_of(i).down_for >= SETTLE_NS && is_overdue(i);
+        bool is_late;
 
+        if (outage_of(i).down_for >= 0 && may_be_remote(i))
+            state.remote_at[i] = clock_now();
+        is_late = outage_of(i).down_for >= SETTLE_NS && is_overdue(i);
         is_due |= is_late && !state.was_overdue[i];
         state.was_overdue[i] = is_late;
     }

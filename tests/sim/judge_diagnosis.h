@@ -17,8 +17,8 @@
  *               a calm cluster without a rollout, NOTICE_NS   API server within NOTICE_NS; the IP
  *               after a single step, or NOTICE_SEVERAL_NS.    has never answered by Layer 2, and
  *                                                             a note says that probes fail.
- *               If only remote nodes may announce it, the     A note names the subnet. A remote
- *               longer bounds apply.                          node is crowded.
+ *               If only remote nodes may announce it, and     A note names the subnet. A remote
+ *               for SETTLE_NS more, the longer bounds apply.  node is crowded.
  *   D3-alarm    `status` exits with 1 in a healthy cluster.   A probe through the router fails,
  *   D3-service  It lists a problem for a Service that is      which is not simulated. Also for D4.
  *               served, in an undisturbed cluster.
