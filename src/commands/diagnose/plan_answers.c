@@ -209,17 +209,26 @@ static void blame_gateway(struct finding *f, const struct plan *p, size_t part, 
     f->problem = closer;
 }
 
-/* A request without a reply may have been lost at either end. */
-static void suspect_prober(struct witnessed *w, struct arena *a)
+/* A request without a reply may have been lost at either end, or between isolated switch ports,
+ * unless the owner knows that its link has failed. */
+static void locate_loss(struct witnessed *w, const struct plan *p, size_t part, struct arena *a)
 {
-    const struct problem *p = w->finding.problem;
+    struct finding *f = &w->finding;
+    const struct problem *seen = f->problem;
+    const bool is_isolated = seen != NULL && seen->code == PROBLEM_PORTS_ISOLATED;
+    const char *owner = is_isolated ? plan_asker(p, part, f->ip, a).announcer : NULL;
 
-    if (p == NULL || p->code != PROBLEM_UNRESOLVED || w->node == NULL)
+    if (is_isolated && node_reports_lacks_link(&p->reports, owner, f->ip))
+        f->problem = PROBLEM(a, UNRESOLVED, seen->args[1], seen->args[3], owner);
+    else if (seen != NULL && seen->code == PROBLEM_UNRESOLVED && w->node != NULL &&
+             !node_reports_lacks_link(&p->reports, seen->args[3], f->ip))
+        f->problem =
+            PROBLEM(a, UNRESOLVED, seen->args[1], seen->args[2],
+                    arena_printf(a, "%s and of the probing node %s", seen->args[3], w->node));
+    else
         return;
-    w->finding.problem =
-        PROBLEM(a, UNRESOLVED, p->args[1], p->args[2],
-                arena_printf(a, "%s and of the probing node %s", p->args[3], w->node));
-    w->finding.text = w->finding.problem->text;
+    f->cause = CAUSE_UNRESOLVED;
+    f->text = f->problem->text;
 }
 
 static struct witnessed result_for(const struct plan_steps *h, const struct plan *p, size_t part,
@@ -237,7 +246,7 @@ static struct witnessed result_for(const struct plan_steps *h, const struct plan
     if (w.finding.edge_count > 0 && p->cfg != NULL)
         plan_hops_name(&w.finding, &p->services[part], a);
     blame_gateway(&w.finding, p, part, a);
-    suspect_prober(&w, a);
+    locate_loss(&w, p, part, a);
     plan_judge_refusal(&w, &reported, h, p, part);
     if (w.finding.problem != NULL || cause_outcome(w.finding.cause) == OUTCOME_ANSWERS)
         return w;

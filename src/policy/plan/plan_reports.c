@@ -430,6 +430,17 @@ bool node_reports_is_lost(const struct node_reports *r, const char *node)
     return string_list_has(&r->lost, node);
 }
 
+bool node_reports_lacks_link(const struct node_reports *r, const char *node, struct ip ip)
+{
+    const struct speaker_report *own = node_reports_of(r, node);
+
+    for (size_t i = 0; own != NULL && i < own->unreachable_count; i++) {
+        if (own->unreachable[i].port == 0 && prefix_contains(own->unreachable[i].prefix, ip))
+            return true;
+    }
+    return false;
+}
+
 const struct session_down *node_reports_session_down(const struct node_reports *r, const char *node,
                                                      const char *peer)
 {
