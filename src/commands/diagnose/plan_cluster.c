@@ -732,12 +732,17 @@ static void add_external(void *arg, const struct external *x)
 /* Lists everything that prevents announcements. The nodes must be filled in. */
 static void find_problems(struct cluster_status *s, const struct plan *p, enum verdicts verdicts)
 {
+    const struct problem *controller = problem_of(s, "controller");
+    const struct problem *gossip = problem_of(s, "gossip");
+    const bool is_unexplained = gossip != NULL && gossip->code == PROBLEM_GOSSIP_FAILS;
     size_t before;
 
-    for (size_t i = 0; i < s->overview.count; i++) {
-        if (s->overview.lines[i].problem != NULL)
-            problem_add(s, s->overview.lines[i].problem);
-    }
+    if (controller != NULL)
+        problem_add(s, controller);
+    if (is_unexplained) /* a node that returns spreads its old suspicions of healthy nodes */
+        check_reachability(s, p);
+    if (gossip != NULL)
+        problem_add(s, gossip);
     if (own_pods_not_installed(p, s->arena) != NULL) { /* everything else follows from that */
         if (verdicts == WITH_VERDICTS)
             check_services(s, p, NULL);
@@ -748,7 +753,8 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
     if (p->is_listed[OBJ_CONFIGURATION_STATE])
         check_reports(s);
     check_links(s, p);
-    check_reachability(s, p);
+    if (!is_unexplained)
+        check_reachability(s, p);
     check_sessions(s, p);
     for (size_t i = 0; p->cfg != NULL && i < p->cfg->peer_count; i++) {
         check_bfd(s, p, &p->cfg->peers[i]);
@@ -766,7 +772,7 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
         note_unanswered(s, p);
     note_unserved(s, p);
     check_gateways(s, p);
-    if (problem_of(s, "gossip") == NULL)
+    if (gossip == NULL)
         check_owners(s, p);
     external_each(p, add_external, s);
     if (p->cfg != NULL)
