@@ -561,6 +561,8 @@ static const char *remark_on(const struct plan_steps *h, struct arena *a)
         return e->shared != NULL
                    ? arena_printf(a, "probes fail, and %s", gist_of(e->shared->brief, a))
                    : UNANSWERED;
+    if (h->problem != NULL && h->problem->code == PROBLEM_PORTS_ISOLATED)
+        return UNANSWERED; /* a failed link of the only other node looks the same */
     if (e->doubt != NULL && e->doubt != e->shared)
         return e->doubt->code == PROBLEM_GATEWAY_UNUSABLE ? e->doubt->args[2]
                                                           : gist_of(e->doubt->brief, a);

@@ -289,11 +289,14 @@ static struct ending ending_of(const struct evidence *e, const struct witnessed 
 {
     const struct finding *f = &worst->finding;
     const bool is_reached = e->is_reached_from_here && e->not_from_here == NULL;
+    const bool is_isolated = f->problem != NULL && f->problem->code == PROBLEM_PORTS_ISOLATED &&
+                             e->not_from_here == NULL && e->doubt == NULL &&
+                             e->no_announcer == NULL;
 
     if (f->cause == CAUSE_NEVER_ANSWERED && !is_reached && f->clients_served > 0 &&
         worst->interval_ms == 0) /* seen just now */
         return (struct ending){.end = ", and answers clients", .problem = f->problem};
-    if (f->cause == CAUSE_NEVER_ANSWERED && !is_reached)
+    if ((f->cause == CAUSE_NEVER_ANSWERED || is_isolated) && !is_reached)
         return (struct ending){
             .end = arena_printf(
                 a, ", but it does not respond to probes from node %s, so test it from a client",
