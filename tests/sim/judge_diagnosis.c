@@ -283,7 +283,7 @@ static bool is_any_moving(void)
     return clock_now() < state.evicted_at + WRITE_NS;
 }
 
-static void check_cause(const struct step *s, const json_t *cause, bool is_first)
+static void check_cause(const struct step *s, const json_t *cause, const json_t *first)
 {
     const char *code = json_text_at(cause, "summary.code");
     CLEANUP(xfreep)
@@ -295,10 +295,10 @@ static void check_cause(const struct step *s, const json_t *cause, bool is_first
         return;
     if (cluster_shape()->nodes == 2 && strstr(text, "the only other speaker") != NULL)
         return; /* it names both nodes */
-    if (is_first && !names_object(s, text, cause))
+    if (cause == first && !names_object(s, text, cause))
         verdict_fail("D4-unnamed", "the fault is `%s %s`, but [%s]: %s", s->verb, s->target, code,
                      text);
-    if (is_first && str_eq(code, "unresolved"))
+    if (str_eq(code, "unresolved") && str_eq(json_text_at(first, "summary.code"), code))
         return; /* it names both ends of the probe, and no other problem tells them apart */
     if (culprits != 0 && (nodes_in(text) & ~culprits) != 0 && !is_about_several(code))
         verdict_fail("D4-blame", "the fault is `%s %s`, but [%s]: %s", s->verb, s->target, code,
@@ -316,7 +316,8 @@ static void check_blame(const struct answers *a)
         is_any_moving())
         return;
     count(APPLIED_BLAME);
-    json_array_foreach(json_at(a->status.json, "causes"), i, cause) check_cause(s, cause, i == 0);
+    json_array_foreach(json_at(a->status.json, "causes"), i, cause)
+        check_cause(s, cause, first_cause(a));
 }
 
 /* --- D5: all agree --- */
