@@ -288,13 +288,14 @@ static void reports_an_idle_peer(void **state)
     peer = peer_report(w);
     (void)take_number(peer, "sinceSeconds");
     (void)take_number(peer, "nextDialSeconds");
-    expect(peer,
-           "{\"name\":\"tor\",\"address\":\"192.0.2.1\",\"vrf\":\"blue\",\"port\":1179,"
-           "\"state\":\"Active\",\"localASN\":64512,\"peerASN\":64500,"
-           "\"offeredFamilies\":[\"ipv4\",\"ipv6\"],\"prefixesWanted\":0,\"prefixesSent\":0,"
-           "\"prefixesTooLong\":0,\"prefixesReceived\":0,\"updatesSent\":2,\"updatesReceived\":4,"
-           "\"established\":3,\"holdExpirations\":1,\"lastError\":\"Connection refused\","
-           "\"noNextHop\":{}}");
+    expect(
+        peer,
+        "{\"name\":\"tor\",\"address\":\"192.0.2.1\",\"vrf\":\"blue\",\"port\":1179,"
+        "\"state\":\"Active\",\"localASN\":64512,\"peerASN\":64500,"
+        "\"offeredFamilies\":[\"ipv4\",\"ipv6\"],\"prefixesWanted\":0,\"prefixesSent\":0,"
+        "\"prefixesTooLong\":0,\"prefixesReceived\":0,\"updatesSent\":2,\"updatesReceived\":4,"
+        "\"established\":3,\"holdExpirations\":1,\"lastError\":\"Connection refused\",\"lastEnd\":{\"kind\":\"refused\",\"code\":0},"
+        "\"noNextHop\":{}}");
 }
 
 /* More communities than fit into a message. */
