@@ -80,7 +80,7 @@ static enum handoff_result verify(const struct job *j, struct handoff_flow *f)
 {
     struct tcp_entry own;
     const bool has_any = tcp_entry_find(j->nl, f->source, f->pod, &own) == 0;
-    const bool has_own = has_any && tcp_entry_leads(&own, f->source, f->pod) && own.is_open;
+    const bool has_own = has_any && tcp_entry_is_own(&own, f);
     enum handoff_result adoption;
     struct adoption a;
 

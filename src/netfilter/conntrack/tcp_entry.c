@@ -96,10 +96,14 @@ void tcp_entry_disarm(struct mnl_socket *nl, const struct tcp_entry *e)
         (void)tcp_entry_change(nl, tcp_entry_write_strict, e);
 }
 
+bool tcp_entry_is_own(const struct tcp_entry *e, const struct handoff_flow *f)
+{
+    return tcp_entry_leads(e, f->source, f->pod) && e->is_open;
+}
+
 bool tcp_entry_find_own(struct mnl_socket *nl, const struct handoff_flow *f, struct tcp_entry *ret)
 {
-    return tcp_entry_find(nl, f->source, f->pod, ret) == 0 &&
-           tcp_entry_leads(ret, f->source, f->pod) && ret->is_open;
+    return tcp_entry_find(nl, f->source, f->pod, ret) == 0 && tcp_entry_is_own(ret, f);
 }
 
 bool tcp_entry_find_taken(struct mnl_socket *nl, const struct handoff_flow *f,

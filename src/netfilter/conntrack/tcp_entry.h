@@ -35,4 +35,7 @@ bool tcp_entry_find_taken(struct mnl_socket *nl, const struct handoff_flow *f,
                           struct tcp_entry *ret);
 bool tcp_entry_find_bypass(struct mnl_socket *nl, const struct handoff_flow *f,
                            struct tcp_entry *ret);
+
+/* The check of tcp_entry_find_own, for an entry that the caller has already read. */
+bool tcp_entry_is_own(const struct tcp_entry *e, const struct handoff_flow *f);
 bool tcp_entry_was_taken(const struct tcp_entry *e, const struct handoff_flow *f);
