@@ -116,23 +116,26 @@ const char *own_pods_speaker_reason(const struct plan *p, const char *node, stru
     return reason_of(find_pod(p, "speaker", node, a), a);
 }
 
+/* Whether the timestamp is valid, and lies in the future or less than RESTART_S in the past. */
+static bool is_recent(const char *timestamp)
+{
+    int64_t ns;
+
+    return timestamp_parse(&ns, timestamp) && time(NULL) < ns / NS_PER_SEC + RESTART_S;
+}
+
 static bool is_being_deleted(const json_t *pod)
 {
-    int64_t deadline_ns;
-
-    return timestamp_parse(&deadline_ns, workload_text(pod, "metadata.deletionTimestamp")) &&
-           time(NULL) < deadline_ns / NS_PER_SEC + RESTART_S;
+    return is_recent(workload_text(pod, "metadata.deletionTimestamp"));
 }
 
 /* A Pod is also unready while its image is pulled, so the start of its container counts too. */
 static bool is_new(const json_t *pod)
 {
     const json_t *status = json_array_get(workload_at(pod, "status.containerStatuses"), 0);
-    int64_t started_ns;
 
     return workload_unready_s(pod) < RESTART_S ||
-           (timestamp_parse(&started_ns, workload_text(status, "state.running.startedAt")) &&
-            time(NULL) < started_ns / NS_PER_SEC + RESTART_S);
+           is_recent(workload_text(status, "state.running.startedAt"));
 }
 
 static bool is_restarting(const struct plan *p, const json_t *pod)
