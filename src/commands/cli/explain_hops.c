@@ -648,9 +648,9 @@ static void test_alone(const struct testing *t, size_t service, const struct fin
     own = own_connection_try(t->targets, t->target_count);
     (void)note_own(t, service, &own, &f); /* no capture is possible */
     refute_doubts(t, &own, &(struct finding){0});
+    /* The result is only needed after a hop test, which has not run here. */
     if (own.result != OWN_NOT_SENT && may_fail(t, &f))
-        (void)ask_proxy(t, announcer_of(t, service, &f),
-                        probe->ip.family); /* it excludes nothing */
+        (void)ask_proxy(t, announcer_of(t, service, &f), probe->ip.family);
 }
 
 void explain_hops(struct plan_steps *h, const struct plan *plan, size_t service,

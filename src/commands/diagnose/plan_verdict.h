@@ -68,7 +68,7 @@ struct evidence {
     const char *reported;             /* "by Layer 2 from oak"; "": by no node; NULL: as planned */
     const struct problem *why_silent; /* why no speaker reports it */
     const struct problem *restarting; /* the speaker that should report it is being replaced */
-    bool loses_route;                 /* with it: BGP is used without graceful restart */
+    bool loses_route;                 /* that restart withdraws a BGP route */
     const struct problem *split;      /* why gossip fails between running speakers */
     const struct problem *lost;       /* what has happened to the node that announced it */
     const struct problem *no_session; /* why no BGP route is sent */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Speakers of earlier releases, and MetalLB's, report some facts only as text. This is the only
- * file that takes their texts apart. The phrases in it are history, and do not follow today's
- * messages.
+ * file that takes their texts apart. Its phrases match what those speakers send, so do not change
+ * them when a current message changes.
  */
 #pragma once
 

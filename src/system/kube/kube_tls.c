@@ -154,6 +154,7 @@ static bool has_same_bytes(const X509_NAME *a, const X509_NAME *b)
 static int is_issuer(X509_STORE_CTX *store, X509 *cert, X509 *issuer)
 {
     enum { HAS_CA_FLAG = 1, IS_VERSION_1_ROOT = 3 }; /* X509_check_ca(3) */
+    /* verify_chain makes its first try with a context that belongs to no SSL connection. */
     const bool is_first_try =
         X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()) == NULL;
     int kind;
