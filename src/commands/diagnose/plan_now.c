@@ -238,6 +238,30 @@ static void explain_sessions(struct plan_steps *h, const struct view *v)
     h->evidence.needs_session = v->owner == NULL;
 }
 
+/* No node should announce the Service, but one reports it, as after its return from a failure.
+ * Returns why none of these nodes can have sent the route, or NULL. */
+static const struct problem *without_sessions(const struct plan *p, struct string_list nodes,
+                                              struct arena *a)
+{
+    const struct problem *cause = NULL;
+
+    for (size_t i = 0; i < nodes.count; i++) {
+        const int node = snapshot_node_index(p->cfg, nodes.items[i]);
+
+        for (size_t k = 0; node >= 0 && k < p->cfg->peer_count; k++) {
+            const struct peer *peer = &p->cfg->peers[k];
+            const struct session_down *down =
+                node_reports_session_down(&p->reports, nodes.items[i], peer->name);
+
+            if (down != NULL)
+                cause = plan_peer_down(p, peer, down, (struct string_list){&nodes.items[i], 1}, a);
+            else if (bitset_has(&peer->nodes, (size_t)node))
+                return NULL;
+        }
+    }
+    return cause;
+}
+
 /* `nodes` announce the Service. One whose rules have failed speaks for all, else the first. */
 static void explain_rules(struct plan_steps *h, const struct view *v, struct string_list nodes)
 {
@@ -612,6 +636,8 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
     note_awaited(h, v);
     suspect_stale_routes(h, v);
     explain_sessions(h, v);
+    if (p->cfg != NULL && v->route_count == 0 && l2.reported.count == 0)
+        h->evidence.no_session = without_sessions(p, bgp.reported, h->arena);
     explain_families(h, v);
     plan_steps_conclude(h);
     if (h->announced && !h->is_brief) {
