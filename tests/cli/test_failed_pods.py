@@ -4,7 +4,7 @@
 import pytest
 
 from lab.folder import endpoints
-from test_causes import IPS, ago, cluster, publish_before_serving, publish_one_of_three, server, unready_for  # noqa: F401 - fixtures
+from test_causes import APP, IPS, ago, cluster, publish_before_serving, publish_one_of_three, server, unready_for  # noqa: F401 - fixtures
 
 DAY = 86400
 
@@ -67,6 +67,15 @@ def test_a_start_does_not_hide_a_failure(cluster):
     cluster.expect("broken", "Pod web-1 has been unready")
     publish_one_of_three(cluster)
     cluster.expect("untested", "one of its Pods is failing", "Pod web-1 has been unready")
+
+
+def test_new_standbys_whose_primary_is_scaled_to_zero(cluster):
+    publish_before_serving(cluster, "starting")
+    cluster.pod(status(120, [110]))
+    cluster.put("deployments", "primary", replicas=0, template={"metadata": {"labels": APP}})
+    cluster.expect("untested", "its Pods are starting", "Deployment primary is scaled to zero")
+    publish_one_of_three(cluster)
+    assert "scaled to zero" not in cluster.expect("untested")
 
 
 def publish_primary(cluster, primary):

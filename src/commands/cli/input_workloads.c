@@ -69,7 +69,7 @@ static void want_service(struct workload_reading *r, const struct plan *p, size_
         want(r, LIST_PROXIES, s->service);
     if (s->service->service.selector.count == 0)
         return;
-    if (!is_ready) {
+    if (!is_ready || endpoint_find(s->slices, endpoint_is_serving) == NULL) {
         want(r, LIST_DEPLOYMENTS, s->service);
         want(r, LIST_STATEFUL_SETS, s->service);
     }

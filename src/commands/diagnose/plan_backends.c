@@ -476,5 +476,7 @@ void plan_explain_backends(struct plan_steps *h, const struct view *v)
     if (!suspect_proxies(h, v->plan, OBJ_SERVICE_L2_STATUS))
         (void)suspect_proxies(h, v->plan, OBJ_SERVICE_BGP_STATUS);
     plan_explain_unready(h, v, pods);
+    if (h->evidence.lacks_serving)
+        h->evidence.scaled_down = find_workload(v, false, h->arena);
     suspect_policies(h, v, pods);
 }

@@ -424,6 +424,8 @@ static void add_notes(struct service_verdict *v, const struct evidence *e, struc
 {
     if (v->is_starting && e->not_from_here != NULL)
         add_note(v, "This machine cannot connect yet");
+    if (e->scaled_down != NULL && v->state != SERVICE_HEALTHY)
+        add_note(v, arena_printf(a, "%s is scaled to zero", e->scaled_down));
     if (e->next_hop != NULL)
         add_note(v, arena_printf(a, "Possibly related: %s", e->next_hop->text));
     if (e->failing != NULL &&

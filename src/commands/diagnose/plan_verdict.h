@@ -53,6 +53,7 @@ struct evidence {
     bool lacks_serving;                   /* all endpoints are only published */
     bool lacks_endpoints;                 /* none is ready or serving */
     const struct problem *idle;           /* its workload is scaled to zero */
+    const char *scaled_down;              /* one of its workloads, while no Pod serves */
     const struct problem *no_endpoints;   /* why no endpoint is ready */
     bool may_await_own_ip;                /* its Pods may need publishNotReadyAddresses */
     const struct problem *portless;       /* its own EndpointSlices have no ports */
