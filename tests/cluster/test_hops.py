@@ -379,3 +379,23 @@ def test_a_router_that_refuses_ipv6(lab):
     lab.plane.admin.apply({"apiVersion": RBAC + "/v1", "kind": "ClusterRoleBinding", "metadata": {"name": "scraper"}, "subjects": [scraper],
                            "roleRef": {"apiGroup": RBAC, "kind": "ClusterRole", "name": "system:monitoring"}})
     assert until(unannounced, PATIENCE, "the metric", step=0.5) == ['steellb_service_unannounced{service="default/six"} 1']
+
+
+@pytest.mark.usefixtures("client_with_kubectl")
+def test_a_dead_node_that_only_this_machine_meets(lab):
+    """A router that hashes only addresses can send all probes to live nodes, and this machine to the dead one."""
+    ip = facts("healthy-bgp")["ip"]
+    lab.plane.admin.patch("EndpointSlice", endpoints("healthy-bgp", ())["metadata"]["name"],
+                          {"endpoints": [{"addresses": [PODS[4]["oak"]], "nodeName": "oak"}]}, "default")
+    for route in (f"route add {ip} via {routed.AT['oak']}", f"route add {ip} via {routed.AT['fir']} table 7",
+                  f"rule add from {routed.CLIENT} to {ip} lookup 7"):
+        lab.net.run("router", "ip", *route.split())
+    routed.cut(lab.net, "fir")
+    lab.net.run("plane", "ip", "link", "set", "fir", "nomaster")
+
+    def names_the_route():
+        said = lab.explain("healthy-bgp", ns="client")
+        return said["status"] == 1 and said["summary"]["code"] == "stale-route" and "from this machine" in said["verdict"]
+    until(names_the_route, PATIENCE, "the route of the dead node", step=1)
+    direct = [step["text"] for step in lab.explain("client-in-ranges")["hops"] if step["link"] == "pod"]
+    assert len(direct) == 1 and "have lost fir" in direct[0] and "cannot connect" not in direct[0], direct

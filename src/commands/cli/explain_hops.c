@@ -247,6 +247,8 @@ static void note_failure(const struct testing *t, size_t service, const struct o
                            : PROBLEM(t->arena, CLIENT_EXCLUDED, ip_format(own->source).s);
     e->not_from_here = problem_choose(e->not_from_here, routed_elsewhere(t, own->ip));
     e->not_from_here = problem_choose(e->not_from_here, wrong_next_hop(t, service, own->ip));
+    if (!own->is_refused) /* a router may send this machine, but no probe, to the dead node */
+        e->not_from_here = problem_choose(e->not_from_here, e->stale_route);
     e->unreached_ip = own->ip;
     e->is_refused_here = own->is_refused;
     e->is_near = decide_subnet_at(&t->plan->world, host).len > 0;
@@ -431,11 +433,13 @@ static const struct problem *pod_problem(const struct testing *t, const char *no
 {
     const struct pod_port *pod = r->failed;
     const char *name = plan_endpoint_name(t->service->slices, pod->ip, pod->port, t->arena);
-    const bool can_ask =
-        !str_eq(pod->node, node) && !node_reports_is_lost(&t->plan->reports, pod->node);
-    const struct pod_results own =
-        can_ask ? connect_to_pods(t, pod->node, pod, 1) : (struct pod_results){0};
+    const bool is_lost = node_reports_is_lost(&t->plan->reports, pod->node);
+    const struct pod_results own = !is_lost && !str_eq(pod->node, node)
+                                       ? connect_to_pods(t, pod->node, pod, 1)
+                                       : (struct pod_results){0};
 
+    if (is_lost && r->refused == 0)
+        return node_reports_trouble(&t->plan->reports, pod->node, t->arena);
     if (own.passed > 0)
         return PROBLEM(t->arena, POD_NETWORK, node, name, pod->node);
     return PROBLEM(

@@ -439,6 +439,7 @@ static void suspect_stale_routes(struct plan_steps *h, const struct view *v)
 {
     const struct problem *stale = stale_routes_problem(v, time(NULL) * NS_PER_SEC, h->arena);
 
+    h->evidence.stale_route = stale;
     if (stale != NULL)
         plan_suspect(h, (struct suspect){.problem = stale, .when = IF_PORT_FAILS});
 }

@@ -228,7 +228,8 @@ static bool is_unreachable(const struct evidence *e, const struct finding *f)
 {
     return f != NULL && e->source_ranges == NULL && f->clients_served == 0 &&
            cause_outcome(f->cause) != OUTCOME_FAILS &&
-           (do_probes_fail(f) || e->is_near || (e->outside != NULL && f->cause != CAUSE_ACCEPTED));
+           (do_probes_fail(f) || e->is_near || e->not_from_here == e->stale_route ||
+            (e->outside != NULL && f->cause != CAUSE_ACCEPTED));
 }
 
 static struct service_verdict unreachable(const struct evidence *e, const struct finding *f,

@@ -66,16 +66,17 @@ struct evidence {
     const struct problem *shared;         /* one of them that also affects other Services */
 
     /* From the speakers. */
-    const char *reported;             /* "by Layer 2 from oak"; "": by no node; NULL: as planned */
-    const struct problem *why_silent; /* why no speaker reports it */
-    const struct problem *restarting; /* the speaker that should report it is being replaced */
-    bool loses_route;                 /* that restart withdraws a BGP route */
-    const struct problem *split;      /* why gossip fails between running speakers */
-    const struct problem *lost;       /* what has happened to the node that announced it */
-    const struct problem *no_session; /* why no BGP route is sent */
-    bool needs_session;               /* it is not announced by Layer 2 */
-    const struct problem *waiting;    /* a node waits for its proxy */
-    const struct problem *unhealthy;  /* all endpoints fail ANNOTATION_PROBE */
+    const char *reported;              /* "by Layer 2 from oak"; "": by no node; NULL: as planned */
+    const struct problem *why_silent;  /* why no speaker reports it */
+    const struct problem *restarting;  /* the speaker that should report it is being replaced */
+    bool loses_route;                  /* that restart withdraws a BGP route */
+    const struct problem *split;       /* why gossip fails between running speakers */
+    const struct problem *lost;        /* what has happened to the node that announced it */
+    const struct problem *no_session;  /* why no BGP route is sent */
+    bool needs_session;                /* it is not announced by Layer 2 */
+    const struct problem *stale_route; /* a dead node that a router may still use */
+    const struct problem *waiting;     /* a node waits for its proxy */
+    const struct problem *unhealthy;   /* all endpoints fail ANNOTATION_PROBE */
 
     /* From probes: one result for each IP, with CAUSE_NOT_PROBED if it was not tested. Each has a
      * problem, unless it answers. */
