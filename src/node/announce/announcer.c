@@ -300,7 +300,6 @@ void announcer_know(const struct announcer *a, const char *node, struct decide_n
         return;
     if (!membership_is_alive(a->membership, node)) {
         ret->liveness = NODE_NO_SPEAKER;
-        ret->liveness_detail = "no live speaker there";
         ret->is_returning = membership_is_returning(a->membership, node);
     }
     node_report_received(ret, a->membership, node, to);
