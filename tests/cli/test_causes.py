@@ -572,6 +572,16 @@ def test_different_gossip_keys(cluster):
     assert status.count("different gossip keys") == 1 and "7946" not in status
 
 
+def test_a_speaker_that_gets_no_gossip_is_not_down(cluster):
+    cluster.report(cluster.third, gossipBlocked=True)
+    for misses in [cluster.third], []:  # its own exchanges bring it back for a few seconds
+        for name in (cluster.prober, cluster.owner):
+            cluster.report(name, misses=misses)
+        status = cluster.ask("status", "-o", "json")
+        assert status.status == 1 and len(status.json["problems"]) == 1
+        assert f"the speaker on {cluster.third} reports that it gets no gossip packets" in status.json["problems"][0]
+
+
 def test_one_cause_is_reported_once(cluster):
     cluster.service("wiki", "192.0.2.241")
     cluster.api.objects = {key: o for key, o in cluster.api.objects.items() if key[0] not in ("l2advertisements", "servicel2statuses")}

@@ -128,6 +128,8 @@ const struct problem *overview_gossip_failure(const struct plan *p, struct arena
 
         if (nodes.count > 0 && r->report.hears_other_key)
             return PROBLEM(a, GOSSIP_KEYS, r->node, problem_names(nodes.items, nodes.count, a));
+        if (r->report.is_blocked)
+            return PROBLEM(a, GOSSIP_BLOCKED, r->node);
         if (nodes.count > 0 && r->report.no_carrier.count > 0 && link == NULL)
             link = PROBLEM(a, GOSSIP_LINK, r->node, problem_names(nodes.items, nodes.count, a));
         if (nodes.count <= most)

@@ -273,6 +273,8 @@ char *speaker_report_encode(const struct speaker_report *r)
         text_add(&t, ",\"keptOut\":true");
     if (r->hears_other_key)
         text_add(&t, ",\"otherKey\":true");
+    if (r->is_blocked)
+        text_add(&t, ",\"gossipBlocked\":true");
     if (r->has_gossip)
         add_strings(&t, "unreached", &r->unreached);
     if (r->left.count > 0)
@@ -486,6 +488,7 @@ bool speaker_report_decode(struct speaker_report *ret, const char *text, struct 
         .version = copy_of(json_object_get(o, "version"), "", a),
         .probe_interval_ms = json_member_number(o, "probeIntervalMs", UINT32_MAX),
         .hears_other_key = json_is_true(json_object_get(o, "otherKey")),
+        .is_blocked = json_is_true(json_object_get(o, "gossipBlocked")),
         .proxy = proxy_mode_of(json_object_get(o, "ipvs")),
         .left = strings_of(o, "left", a),
         .is_kept_out = json_is_true(json_object_get(o, "keptOut")),

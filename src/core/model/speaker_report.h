@@ -8,7 +8,7 @@
  *      "proxyArp": ["02:00:00:00:00:01"], "kubeRouter": true, "unusableSecretOf": "tor",
  *      "sessionsDown": [{"peer": "tor", "why": "...", "end": {"kind": "received", "code": 514}}],
  *      "unreachable": [{"network": "192.0.2.240/32", "port": 80}], "keptOut": true,
- *      "lastResort": ["eth1"], "left": ["192.0.2.13"], "otherKey": true,
+ *      "lastResort": ["eth1"], "left": ["192.0.2.13"], "otherKey": true, "gossipBlocked": true,
  *      "answersPing": true, "avoidsDeadNodes": true, "rulesObstacle": "...", "forwarding": "",
  *      "awaitsPeer": true, "protection": "", "slowTimeoutMs": 3000,
  *      "unprotectedPools": [{"pool": "dmz", "nodes": ["ash"], "more": 5}, {"pool": "public"}],
@@ -104,6 +104,7 @@ struct speaker_report {
     struct string_list unreached;   /* addresses of the speakers that are no live members */
     struct string_list left;        /* addresses of the speakers that have shut down */
     bool hears_other_key;           /* it receives gossip that it cannot decrypt */
+    bool is_blocked;                /* it can connect to the others, but gets no gossip packets */
     bool is_kept_out;               /* by fast detection, after a failure */
     const char *fast_obstacle;      /* NULL: no fast detection; "": it is in effect */
     bool answers_ping, avoids_dead_nodes; /* it was started with these options */

@@ -20,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define KEY_CHECK_NS (5 * NS_PER_SEC)
+#define GOSSIP_CHECK_NS (5 * NS_PER_SEC)
 
 enum { SILENT_MAX = 100 }; /* lines of the annotation */
 
@@ -288,6 +288,7 @@ static void collect(struct collected *c, struct speaker_report *r, const struct 
     add_links(r, sp, c->arena);
     r->unreached = c->unreached;
     r->left = c->left;
+    r->is_blocked = membership_is_blocked(m);
     /* Such messages are rare after the first attempts to join, so one is remembered. */
     r->hears_other_key =
         c->unreached.count > 0 && (sp->findings.heard_other_key || membership_hears_other_key(m));
@@ -335,26 +336,29 @@ static void publish(void *arg)
     config_state_publish(sp->config_state, text);
     report_pause_on_write(&sp->findings.pause, mono_now());
     sp->findings.had_ipvs = r.proxy == PROXY_IPVS;
-    /* There is no event for gossip with another key. */
-    if (r.unreached.count > 0 && !r.hears_other_key)
-        timer_in(&sp->findings.key_timer, KEY_CHECK_NS);
-    else
-        timer_stop(&sp->findings.key_timer);
+    if (r.has_gossip && !timer_is_pending(&sp->findings.gossip_timer))
+        timer_in(&sp->findings.gossip_timer, GOSSIP_CHECK_NS);
+    sp->findings.had_unreached = r.unreached.count > 0;
+    sp->findings.was_blocked = r.is_blocked;
     sp->findings.heard_other_key = r.hears_other_key;
     free(c.findings);
     free(c.sessions);
     free(c.resolved);
 }
 
-static void on_key_timer(void *arg)
+/* There is no event for gossip with another key, or for datagrams that stop arriving. */
+static void on_gossip_timer(void *arg)
 {
     struct speaker *sp = arg;
+    struct findings *f = &sp->findings;
     const struct membership *m = announcer_membership(sp->announcer);
 
-    if (m != NULL && membership_hears_other_key(m))
+    if (m == NULL)
+        return;
+    if ((f->had_unreached && !f->heard_other_key && membership_hears_other_key(m)) ||
+        f->was_blocked != membership_is_blocked(m))
         findings_changed(sp, false);
-    else
-        timer_in(&sp->findings.key_timer, KEY_CHECK_NS);
+    timer_in(&f->gossip_timer, GOSSIP_CHECK_NS);
 }
 
 static void on_error_timer(void *arg)
@@ -394,13 +398,13 @@ void findings_init(struct speaker *sp)
 {
     timer_init(&sp->findings.timer, sp->base, LOOP_PRIORITY_WORK, publish, sp);
     timer_init(&sp->findings.error_timer, sp->base, LOOP_PRIORITY_WORK, on_error_timer, sp);
-    timer_init(&sp->findings.key_timer, sp->base, LOOP_PRIORITY_WORK, on_key_timer, sp);
+    timer_init(&sp->findings.gossip_timer, sp->base, LOOP_PRIORITY_WORK, on_gossip_timer, sp);
 }
 
 void findings_done(struct speaker *sp)
 {
     timer_stop(&sp->findings.timer);
-    timer_stop(&sp->findings.key_timer);
+    timer_stop(&sp->findings.gossip_timer);
     timer_stop(&sp->findings.error_timer);
     session_errors_done(&sp->findings.errors);
 }

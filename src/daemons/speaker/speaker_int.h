@@ -286,10 +286,9 @@ struct speaker {
     struct findings {
         struct timer timer;
         struct report_pause pause;
-        struct timer key_timer; /* runs while gossip does not reach a speaker */
-        bool heard_other_key;   /* during that time */
-        bool had_ipvs;          /* in the last report */
-        bool had_silent;        /* the object has ANNOTATION_SILENT */
+        struct timer gossip_timer;
+        bool had_unreached, heard_other_key, was_blocked, had_ipvs; /* in the last report */
+        bool had_silent; /* the object has ANNOTATION_SILENT */
         struct session_errors errors;
         struct timer error_timer; /* runs while a session is down */
     } findings;

@@ -386,6 +386,7 @@ enum {
 };
 #define LOG_INTERVAL_NS (1 * NS_PER_SEC)
 #define REFUSED_INTERVAL_NS (10 * NS_PER_SEC)
+enum { BLOCKED_PROBES = 3 };
 
 struct gossip_session {
     struct gossip_session_options options;
@@ -404,6 +405,7 @@ struct gossip_session {
     struct log_limit limit_send, limit_peer, limit_drop, limit_refused, limit_conflict, limit_full;
     uint64_t dropped, refused; /* as logged last */
     struct mono refused_at;
+    unsigned tcp_only; /* probes that only TCP has answered since the last datagram arrived */
 };
 
 static struct endpoint endpoint_of(struct gossip_addr a)
@@ -497,6 +499,8 @@ static void session_perform(struct gossip_session *s, const struct gossip_action
     case GOSSIP_TELL_JOIN:
     case GOSSIP_TELL_LEAVE:
     case GOSSIP_TELL_UPDATE:
+        if (a->kind == GOSSIP_TELL_LEAVE) /* no peer may be left that could send a datagram */
+            s->tcp_only = 0;
         s->options.changed(s->options.arg, a->kind, a->name, a->addr);
         return;
     case GOSSIP_TELL_JOIN_DONE:
@@ -528,6 +532,7 @@ static void session_perform(struct gossip_session *s, const struct gossip_action
     case GOSSIP_TELL_TCP_ONLY:
         log_warn("node answers over TCP, but UDP probes failed; the network may be misconfigured",
                  F_S("node", a->name));
+        s->tcp_only++;
         return;
     case GOSSIP_TELL_PEER_ERROR:
         log_peer(s, a, "peer refused to exchange member lists");
@@ -643,6 +648,7 @@ static void session_on_packet(evutil_socket_t fd, short what, void *arg)
             break;
         if (n < 0)
             continue; /* an ICMP error for a datagram that we sent; reading cleared it */
+        s->tcp_only = 0;
         gossip_on_packet(s->fsm, mono_now(), addr_of(&from),
                          (struct gossip_part){s->packet, (size_t)n});
     }
@@ -953,6 +959,11 @@ bool gossip_session_hears_other_key(const struct gossip_session *s)
 {
     return mono_is_set(s->refused_at) &&
            mono_sub(mono_now(), s->refused_at) < 3 * REFUSED_INTERVAL_NS;
+}
+
+bool gossip_session_is_blocked(const struct gossip_session *s)
+{
+    return s->tcp_only >= BLOCKED_PROBES;
 }
 
 struct mono gossip_session_stall_ended(const struct gossip_session *s, struct mono now)

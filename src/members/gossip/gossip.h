@@ -65,6 +65,8 @@ void gossip_session_set_meta(struct gossip_session *s, struct gossip_part meta);
 const struct gossip *gossip_session_state(const struct gossip_session *s); /* members, counters */
 /* Whether messages with another key have arrived in about the last half minute. */
 bool gossip_session_hears_other_key(const struct gossip_session *s);
+/* Whether no datagram arrives, although the peers answer the connections that this node opens. */
+bool gossip_session_is_blocked(const struct gossip_session *s);
 
 /* See base/stall.h. */
 struct mono gossip_session_stall_ended(const struct gossip_session *s, struct mono now);

@@ -173,6 +173,7 @@ size_t membership_peer_count(const struct membership *m); /* of membership_set_p
 /* Known reasons why gossip does not reach a node. */
 bool membership_lacks_carrier(const struct membership *m); /* on the link of the gossip */
 bool membership_hears_other_key(const struct membership *m);
+bool membership_is_blocked(const struct membership *m); /* see gossip_session_is_blocked */
 
 /* Discarded packets by protocol ("gossip", "heartbeat") and reason. */
 typedef void (*membership_drop_fn)(void *arg, const char *protocol, const char *reason,

@@ -43,6 +43,12 @@ bool membership_hears_other_key(const struct membership *m)
 {
     return gossip_session_hears_other_key(m->gossip);
 }
+
+bool membership_is_blocked(const struct membership *m)
+{
+    return gossip_session_is_blocked(m->gossip);
+}
+
 /* During a key rotation, both groups can believe that they have the majority. The old group has
  * seen the others shut down gracefully, so it does not count them. */
 static bool is_split_by_key(const struct membership *m)

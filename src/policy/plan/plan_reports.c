@@ -259,11 +259,12 @@ static bool runs(struct store *s, const char *node, const char *uid, bool may_be
 
 static bool is_lost(const struct node_reports *all, const char *node)
 {
+    const struct speaker_report *own = node_reports_of(all, node);
     const struct votes v = votes_on(all, node);
 
     if (string_list_has(&all->silent, node))
         return 2 * v.hear <= v.voters;
-    return 2 * v.miss > v.voters && v.mutual == 0;
+    return 2 * v.miss > v.voters && v.mutual == 0 && (own == NULL || !own->is_blocked);
 }
 
 static struct string_list silent_nodes(struct store *s, struct arena *a)
