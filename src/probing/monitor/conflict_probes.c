@@ -22,7 +22,8 @@
 #include <string.h>
 
 #define AGAIN_NS (10 * NS_PER_SEC) /* RFC 5227 section 2.1.1, RATE_LIMIT_INTERVAL is 60 s */
-#define GATEWAYS_NS NS_PER_SEC     /* between two readings, while routes keep changing */
+/* The least time between two readings of the gateways, while routes keep changing. */
+#define GATEWAYS_NS NS_PER_SEC
 
 struct conflict_probe {
     struct conflict_probe *next;
@@ -31,7 +32,8 @@ struct conflict_probe {
     struct ip ip;
     enum conflict_state state;
     bool is_asking;
-    bool awaits_station; /* the last answer came from a suspect */
+    /* The last answer came from a suspect, and the result waits for its classification. */
+    bool awaits_station;
     uint8_t mac[ETH_ALEN];
     struct mono again_at; /* next probe; unset while one is running */
 };
@@ -40,7 +42,8 @@ struct conflict_probes {
     struct conflict_probes_options options;
     struct conflict_probe *first;
     struct timer timer;
-    struct ip *gateways; /* owned; of the default routes */
+    /* The gateways of the default routes; owned. */
+    struct ip *gateways;
     size_t gateway_count, gateway_cap;
     bool knows_gateways, has_new_routes;
     struct timer gateways_due;
@@ -80,7 +83,8 @@ static void ask_for_gateway(const struct host_address *own, void *arg)
         .to = routes_far_address(own->ip.family), .from = own->ip, .device = own->ifindex};
     struct route_reply reply;
 
-    /* A node can have hundreds of interfaces of Pods, and thousands of addresses of IPVS. */
+    /* Ask once for each interface and family, because a node can have hundreds of interfaces of
+     * Pods, and thousands of addresses of IPVS. */
     if (ip_is_link_local(own->ip) || (q.device == s->last.device && ip_eq(q.to, s->last.to)))
         return;
     s->last = q;
@@ -159,7 +163,8 @@ static bool is_taken(struct conflict_probe *p)
         mac_owners_look(p->conflicts->options.mac_owners, p->mac, p->ip, SEEN_BY_CONFLICT_PROBE)
             .kind;
 
-    if (conflict_probes_is_gateway(p->conflicts, p->ip)) /* even if that router has proxy ARP */
+    /* Any host but a node has taken a gateway's address, even a router with proxy ARP. */
+    if (conflict_probes_is_gateway(p->conflicts, p->ip))
         return kind != STATION_NODE && kind != STATION_LOST_NODE;
     p->awaits_station = kind == STATION_SUSPECT;
     return kind == STATION_STRANGER || kind == STATION_SUSPECT;
@@ -184,8 +189,8 @@ static void on_end(void *arg, const struct probe_fsm *f)
 static bool ask(struct conflict_probe *p)
 {
     const struct asking_tools *t = p->conflicts->options.tools;
-    /* An IPv6 router that is just starting would give up its address after a solicitation without a
-     * source (RFC 4862 section 5.4.3). */
+    /* The probe of an IPv6 gateway keeps its source address. A router that is just starting would
+     * give up its address after a solicitation without one (RFC 4862 section 5.4.3). */
     const struct probe_question q = {
         .ip = p->ip,
         .via = p->ip,
@@ -230,7 +235,7 @@ enum conflict_state conflict_probes_look(struct conflict_probes *c, const void *
             ? CONFLICT_PROBING
             : CONFLICT_NONE;
     if (p->state == CONFLICT_NONE)
-        settle(p, CONFLICT_NONE); /* a gateway is probed again */
+        settle(p, CONFLICT_NONE); /* schedules the next probe of a gateway */
     return p->state;
 }
 

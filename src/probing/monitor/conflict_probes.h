@@ -13,7 +13,8 @@ struct conflict_probes;
 enum conflict_state {
     CONFLICT_PROBING,
     CONFLICT_NONE,
-    CONFLICT_FOUND, /* by a host that is not one of our nodes; probed again periodically */
+    /* A host that is no node has the address. It is probed again periodically. */
+    CONFLICT_FOUND,
 };
 
 struct conflict_probes_options {
@@ -25,17 +26,19 @@ struct conflict_probes_options {
      */
     void (*changed)(void *arg, const void *holder, struct ip ip, enum conflict_state state,
                     const uint8_t mac[ETH_ALEN]);
-    void (*gateways_changed)(void *arg); /* follows conflict_probes_on_routes, if they have */
+    /* Called after conflict_probes_on_routes if the default gateways have changed. */
+    void (*gateways_changed)(void *arg);
     void *arg;
 };
 
 struct conflict_probes *conflict_probes_new(const struct conflict_probes_options *options);
-struct conflict_probes *
-conflict_probes_free(struct conflict_probes *c); /* before the prober; accepts and returns NULL */
+/* Call it before the prober is freed. Accepts and returns NULL. */
+struct conflict_probes *conflict_probes_free(struct conflict_probes *c);
 
 /* Whether a default route of this node leads through that address. */
 bool conflict_probes_is_gateway(struct conflict_probes *c, struct ip ip);
-void conflict_probes_on_routes(struct conflict_probes *c); /* routes_fn */
+/* Call it when the kernel's routes have changed (routes_fn). */
+void conflict_probes_on_routes(struct conflict_probes *c);
 /* A host has announced the address of a gateway, which counts like an answer to a probe. */
 void conflict_probes_on_claim(struct conflict_probes *c, struct ip gateway,
                               const uint8_t mac[ETH_ALEN]);
@@ -47,9 +50,10 @@ void conflict_probes_on_claim(struct conflict_probes *c, struct ip gateway,
  */
 enum conflict_state conflict_probes_look(struct conflict_probes *c, const void *holder,
                                          struct ip ip);
-void conflict_probes_forget(struct conflict_probes *c,
-                            const void *holder);           /* once announced, or no longer wanted */
-void conflict_probes_found_out(struct conflict_probes *c); /* mac_owners_options.found_out */
+/* Stops the holder's probes. Call it once its addresses are announced, or no longer wanted. */
+void conflict_probes_forget(struct conflict_probes *c, const void *holder);
+/* Ends the probes that waited for a suspect to be classified (mac_owners_options.found_out). */
+void conflict_probes_found_out(struct conflict_probes *c);
 
 typedef void (*conflict_fn)(void *arg, const void *holder, struct ip ip,
                             const uint8_t mac[ETH_ALEN]);

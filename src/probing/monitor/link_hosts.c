@@ -14,7 +14,8 @@ struct own_search {
     struct host_address found; /* family IP_NONE: none yet */
 };
 
-/* As probe_path_find, but also without a carrier. */
+/* Finds this node's address in the most specific subnet that contains the IP. Unlike
+ * probe_path_find, it also accepts an interface without a carrier. */
 static void find_own(const struct host_address *a, void *arg)
 {
     struct own_search *s = arg;
@@ -101,7 +102,8 @@ struct witness_search {
     uint64_t ranks[WITNESSES_MAX]; /* the lowest first */
 };
 
-/* The standby comes first, and nodes that have lost the link last. */
+/* Returns the rank of a witness; lower is better. The standby comes first, and nodes that have lost
+ * the link come last. */
 static uint64_t rank_of(const struct link_question *q, const char *node, bool is_lost)
 {
     uint64_t hash = hash_text(q->choice, node);
@@ -181,8 +183,8 @@ struct neighbour_search {
     size_t count;
 };
 
-/* Clients that this node serves have answered a moment ago. A choice by chance would sooner or
- * later miss all of them. */
+/* Keeps the hosts that have answered most recently, because those include the clients that this
+ * node serves. A random choice would sooner or later miss all of them. */
 static void add_neighbour(void *arg, struct ip ip, uint32_t age)
 {
     struct neighbour_search *s = arg;

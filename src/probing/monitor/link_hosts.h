@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the hosts in the network of an address by which a node can test its link there. */
+/* Finds the hosts with which a node can test its link to the subnet of an address. */
 #pragma once
 
 #include "monitor/mac_owners.h"
@@ -8,21 +8,25 @@
 struct link_question {
     const struct asking_tools *tools;
     const struct membership *membership;
-    const char *node; /* ours */
+    const char *node; /* the name of this node */
     struct ip ip;
-    const char *standby;   /* the first witness, if it can be one; may be NULL */
-    bool takes_neighbours; /* where there is no router */
-    uint64_t choice;       /* random: selects among equal witnesses */
+    /* The node to rank first among the witnesses, if it can be one. May be NULL. */
+    const char *standby;
+    /* Use hosts of the neighbour table as `clients` if the link has no router. */
+    bool takes_neighbours;
+    uint64_t choice; /* random: selects among equal witnesses */
 };
 
 struct link_hosts {
     struct prefix network;
     struct ip own; /* the address of this node there */
-    uint8_t
-        mac[MAC_LEN]; /* of that interface; zeroed on a node with a bond, which may use others */
+    /* The MAC address of that interface. It is zeroed on a node with a bond, which may use
+     * others. */
+    uint8_t mac[MAC_LEN];
     uint32_t ifindex;
-    /* The gateway of the default route on that link. Else the hosts of the neighbour table that are
-     * no nodes, and have answered last. The rest is IP_NONE. */
+    /* The hosts that stand for the clients. That is the gateway of the default route on the link,
+     * or else those hosts of the neighbour table that are no nodes and have answered most recently.
+     * Unused entries are IP_NONE. */
     struct ip clients[TARGET_HOSTS_MAX];
     /* Live nodes with an address in the network. Valid during the current callback. */
     const char *witnesses[WITNESSES_MAX];
@@ -33,8 +37,10 @@ struct link_hosts {
 
 /* False if this node has no address in the network. */
 bool link_hosts_find(struct link_hosts *ret, const struct link_question *q);
-bool link_hosts_is_node(const struct membership *m, struct ip ip); /* a member's own address */
-struct ip link_address_in(const struct member_report *r, struct prefix network); /* or IP_NONE */
+/* Whether `ip` is the address of a member's own interface. */
+bool link_hosts_is_node(const struct membership *m, struct ip ip);
+/* Returns the address that the reporting node has in `network`, or IP_NONE. */
+struct ip link_address_in(const struct member_report *r, struct prefix network);
 
 enum { LINK_SUBNETS_MAX = 8 };
 
@@ -44,7 +50,7 @@ struct link_subnets {
     enum ip_family family;
     struct prefix items[LINK_SUBNETS_MAX];
     size_t count;
-    bool has_more; /* than fit into `items` */
+    bool has_more; /* there are more subnets than fit into `items` */
 };
 
 struct link_subnets link_subnets_of(const struct interfaces *interfaces, uint32_t ifindex,

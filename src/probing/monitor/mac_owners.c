@@ -10,9 +10,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SUSPECTS_MAX = 16 };              /* forged frames can only evict other entries */
+/* The size of the cache. Forged frames cannot grow it, and only evict other entries. */
+enum { SUSPECTS_MAX = 16 };
 #define REMEMBERED_NS (600 * NS_PER_SEC) /* cache lifetime: a router may be reconfigured */
-#define RETEST_NS (5 * NS_PER_SEC) /* an IP may have no owner while a proxy counts as a node */
+/* How long mac_owners_test trusts that a host is no proxy. It is short, because an IP may have no
+ * owner while a proxy counts as a node. */
+#define RETEST_NS (5 * NS_PER_SEC)
 
 struct suspect {
     uint8_t mac[ETH_ALEN];
@@ -20,20 +23,20 @@ struct suspect {
     uint32_t link; /* ifindex; 0: the interface in the network of `ip` */
     enum station_kind kind;
     enum sighting sighting;
-    struct mono since; /* unset: no suspect */
+    struct mono since; /* when it was last tested; unset: the slot is free */
 };
 
 struct mac_owners {
     struct mac_owners_options options;
     struct suspect suspects[SUSPECTS_MAX];
-    size_t next;    /* to be overwritten */
+    size_t next;    /* the slot that the next new suspect replaces */
     bool is_asking; /* one probe at a time */
     bool is_alone;
 };
 
 /* --- an address that no Service has --- */
 
-enum { TRIES = 256 }; /* addresses of a prefix */
+enum { TRIES = 256 }; /* the most addresses to try in one prefix */
 
 struct used {
     struct ip *items; /* sorted */
@@ -59,7 +62,8 @@ static uint32_t ifindex_of(const struct mac_owners *m, struct ip ip)
                : 0;
 }
 
-/* Proxy ARP and proxy NDP are separate settings of each interface of a router. */
+/* Whether both addresses have the same family and are reached through the same interface. Proxy ARP
+ * and proxy NDP are separate settings of each interface of a router. */
 static bool is_same_segment(const struct mac_owners *m, struct ip a, struct ip b)
 {
     return a.family == b.family && ifindex_of(m, a) == ifindex_of(m, b);
@@ -70,7 +74,8 @@ static bool is_used(const struct used *u, struct ip ip)
     return bsearch(&ip, u->items, u->count, sizeof(ip), ip_cmp_ptr) != NULL;
 }
 
-/* For a pool that is full. If another host has that address, it answers beside the router. */
+/* Returns an address just below `like` that no Service has, or IP_NONE. This is the fallback for a
+ * full pool. If another host has that address, it answers in addition to the router. */
 static struct ip find_neighbour(const struct mac_owners *m, struct ip like, const struct used *u)
 {
     struct ip at = like;
@@ -82,7 +87,8 @@ static struct ip find_neighbour(const struct mac_owners *m, struct ip like, cons
     return (struct ip){0};
 }
 
-/* Searches from the end, since Services get the first addresses. */
+/* Returns an address of the pool that no Service has, on the same segment as `like`. It searches
+ * from the end, because Services get the first addresses. */
 static struct ip find_free(const struct mac_owners *m, const struct pool *p, struct ip like,
                            const struct used *u)
 {
@@ -185,8 +191,8 @@ static bool ask(struct mac_owners *m, const struct suspect *p)
     return m->is_asking;
 }
 
-/* `seen` has no `kind` and `since` yet. A host that is no proxy is tested again after `again_ns`.
- */
+/* Returns the cached kind of a host, or starts to test it. The caller leaves `kind` and `since` of
+ * `seen` unset. A host that is no proxy is tested again after `again_ns`. */
 static enum station_kind suspect(struct mac_owners *m, const uint8_t mac[ETH_ALEN],
                                  struct suspect seen, int64_t again_ns)
 {
@@ -238,7 +244,8 @@ struct search {
     bool is_own;
 };
 
-/* Two interfaces of this node may be on one link. */
+/* Checks whether the MAC address belongs to this node, which may have two interfaces on one
+ * link. */
 static void find_own(const struct interface *i, void *arg)
 {
     struct search *s = arg;
@@ -275,7 +282,8 @@ struct station mac_owners_look(struct mac_owners *m, const uint8_t mac[ETH_ALEN]
     interfaces_each(m->options.tools->interfaces, find_own, &search);
     if (search.is_own)
         return (struct station){.kind = STATION_NODE, .node = m->options.node};
-    /* A speaker goes on answering for a moment after it has left. */
+    /* A node whose speaker has just left still counts as a node, because it goes on answering for a
+     * moment. */
     if (n != NULL && (mono_is_set(n->left) ? membership_interfaces(members, n->name) != NULL
                                            : membership_is_alive(members, n->name)))
         return (struct station){.kind = STATION_NODE, .node = n->name};
@@ -288,7 +296,7 @@ struct station mac_owners_look(struct mac_owners *m, const uint8_t mac[ETH_ALEN]
                 suspect(m, mac, (struct suspect){.ip = ip, .sighting = sighting}, REMEMBERED_NS);
         if (s.kind != STATION_STRANGER)
             return s;
-        (void)mac_vendor(s.vendor, MAC_VENDORS, mac); /* else it stays empty */
+        (void)mac_vendor(s.vendor, MAC_VENDORS, mac); /* an unknown vendor stays empty */
         at = members != NULL ? membership_unmet(members) : at;
     }
     s.gossip_ip = at.ip;

@@ -28,17 +28,18 @@ struct mac_owners;
 
 struct mac_owners_options {
     const struct asking_tools *tools;
-    const char *node;                                       /* ours */
-    struct membership *membership;                          /* NULL: off */
-    const struct pool *(*pool_of)(void *arg, struct ip ip); /* NULL: none */
-    /* Every address that a Service has. */
+    const char *node;              /* the name of this node */
+    struct membership *membership; /* NULL without gossip */
+    /* Returns the pool that contains the IP, or NULL. */
+    const struct pool *(*pool_of)(void *arg, struct ip ip);
+    /* Calls `fn` for every address that a Service has. */
     void (*each_address)(void *arg, void (*fn)(void *fn_arg, struct ip ip), void *fn_arg);
     void (*found_out)(void *arg); /* some pending suspects have been classified */
     void *arg;
 };
 
 struct mac_owners *mac_owners_new(const struct mac_owners_options *options);
-/* Before the prober; accepts and returns NULL. */
+/* Call it before the prober is freed. Accepts and returns NULL. */
 struct mac_owners *mac_owners_free(struct mac_owners *m);
 
 /* True if nodes can be distinguished from other hosts: all live nodes report their MACs. */
@@ -53,10 +54,12 @@ bool mac_owners_is_proxy(const struct mac_owners *m, const uint8_t mac[ETH_ALEN]
 void mac_owners_test(struct mac_owners *m, const uint8_t mac[ETH_ALEN], struct ip ip,
                      uint32_t ifindex);
 
-/* How a host has shown that it has an address of ours. Some routers answer only requests with a
- * source address by proxy, and some only the others. */
+/* The kind of probe that a host has answered for one of our addresses. It matters because some
+ * routers with proxy ARP answer only requests with a source address, and some only those
+ * without. */
 enum sighting { SEEN_BY_PROBE, SEEN_BY_CONFLICT_PROBE };
 
-/* `ip`: the address that it has. The name of a node is valid during the current callback. */
+/* Classifies the host with that MAC address, which has answered for `ip`. The name of a node in the
+ * result is valid during the current callback. */
 struct station mac_owners_look(struct mac_owners *m, const uint8_t mac[ETH_ALEN], struct ip ip,
                                enum sighting sighting);

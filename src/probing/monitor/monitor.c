@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Kept small, since there may be thousands: the state of a running probe is in struct asking. */
+/* Schedules the probes of monitor.h, and runs them. There may be thousands of addresses, so struct
+ * watched is kept small, and the state of a running probe is in struct asking. */
 #include "monitor/monitor.h"
 
 #include "model/problem.h"
@@ -9,7 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ASKING_MAX = 32 }; /* at a time; with many dead addresses, the rest has to wait */
+/* The most rounds at a time. With many dead addresses, the others have to wait. */
+enum { ASKING_MAX = 32 };
 
 static const int64_t bounds_ns[TIME_BOUNDS] = {
     200 * NS_PER_US, 500 * NS_PER_US, 1 * NS_PER_MS,   2 * NS_PER_MS,  5 * NS_PER_MS,
@@ -63,7 +65,7 @@ static void complain(const struct monitor *m, const struct watched *w, uint16_t 
                             w->is_awaited && w->scheduled.failures < SCHEDULE_FAILURES - 1);
 }
 
-/* Frees `asking`. */
+/* Records the result of a round, reports any change, and frees `asking`. */
 static void end_round(struct monitor *m, struct asking *asking)
 {
     CLEANUP(xfreep) char *text = text_take(&asking->worst.text);
@@ -110,7 +112,8 @@ static void end_round(struct monitor *m, struct asking *asking)
         monitor_report(m, w, text);
 }
 
-/* Without `o`, the result is that this node reaches only the gateway. */
+/* Stores the problem and the text of the round's worst result. If `o` is NULL, they say that this
+ * node reaches only the gateway. */
 static void describe(struct asking *asking, const struct observation *o)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
@@ -133,7 +136,8 @@ static bool has_lost_syn(const struct probe_fsm *f)
            (f->result == PROBE_ANSWERS && f->tries > 1);
 }
 
-/* A probe of one next hop can only start a hop test. */
+/* Ends a probe that went straight to one next hop. Its failure does not count against the address,
+ * and can only start a hop test. */
 static void on_next_hop(void *arg, const struct probe_fsm *f)
 {
     struct asking *asking = arg;
@@ -201,14 +205,16 @@ static enum cause diagnose_with_memory(struct asking *asking, struct observation
         return cause;
     if (cause == CAUSE_ACCEPTED || (cause == CAUSE_REFUSED && asking->watched->port_count == 1))
         memory->add(memory->arg, &target);
-    o->has_answered = true; /* the memory is asked only if that makes a difference */
+    /* Assume an earlier response, and ask the memory only if that changes the diagnosis. */
+    o->has_answered = true;
     o->has_answered = diagnose(o) != cause && memory->has(memory->arg, &target);
     asking->is_recalled |= o->has_answered;
     return diagnose(o);
 }
 
-/* Asks for a hop test, because single probes may miss one Pod of many for minutes. With HINT_DOUBT,
- * the tests become less frequent if the readiness of a working Pod keeps changing. */
+/* Asks for a hop test after a Pod has failed, because single probes may miss one Pod of many for
+ * minutes. With HINT_DOUBT, the tests become less frequent if the readiness of a working Pod keeps
+ * changing. */
 static void test_failed_pods(struct monitor *m, struct watched *w)
 {
     const bool is_excused = traced_finding(w->traced).cause == CAUSE_STARTING;
@@ -221,7 +227,8 @@ static void test_failed_pods(struct monitor *m, struct watched *w)
     }
 }
 
-/* Returns CAUSE_NOT_PROBED for a port that may be unused, so that the round goes on. */
+/* Adds the result of one probe to the round, and returns its cause. For a port that may be unused
+ * it returns CAUSE_NOT_PROBED, so that the round goes on. */
 static enum cause note_result(struct asking *asking, struct observation *o)
 {
     struct watched *w = asking->watched;
@@ -285,10 +292,12 @@ static bool ask_control(struct asking *asking, struct ip ip)
 }
 
 /*
- * If the gateway answers and other nodes do not, the switch isolates its ports, and silence says
- * nothing about clients. This is checked before a failure counts. With only one other node, an
- * address that has answered before more likely shows a fault of that node. Returns true if
- * on_control will end the round.
+ * Probes the gateway and other nodes before a failure counts. Returns true if it has started these
+ * probes, and on_control will end the round.
+ *
+ * If the gateway answers and the nodes do not, the switch isolates its ports, and silence says
+ * nothing about clients. An address that has answered before needs two other nodes for this test,
+ * because the silence of a single one more likely shows a fault of that node.
  */
 static bool check_isolation(struct asking *asking, const char *owner)
 {
@@ -309,9 +318,10 @@ static bool check_isolation(struct asking *asking, const char *owner)
 static void on_end(void *arg, const struct probe_fsm *f);
 
 /*
- * A router or proxy that spreads connections may send a probe back to this node, where an eBPF
- * proxy takes it, or with direct server return answers it, unseen. So the second try uses the
- * source port that led to another node before.
+ * Probes the current port of the round. After one failure, it uses the source port of the last
+ * accepted SYN, which is known to lead to another node. A router or proxy that spreads connections
+ * may send other source ports back to this node. There an eBPF proxy takes the probe unseen, or
+ * answers it with direct server return.
  */
 static bool ask_port(struct asking *asking, struct probe_question q)
 {
@@ -354,7 +364,8 @@ static void on_end(void *arg, const struct probe_fsm *heard)
         end_round(m, asking);
 }
 
-/* The IP is resolved as in any turn, so that a broken link is noticed as soon. */
+/* Asks for a probe of this node's share, once the IP has answered ARP or NDP. The IP is resolved
+ * first, as in any other turn, so that a broken link is noticed just as soon. */
 static void on_resolved(void *arg, const struct probe_fsm *f)
 {
     struct asking *asking = arg;
@@ -399,7 +410,8 @@ static void ask(struct monitor *m, struct watched *w)
     end_round(m, asking);
 }
 
-/* An early probe counts as punctual, so that the rate stays the same. */
+/* Starts the next round that is due. A slightly early one counts as punctual, so that the rate of
+ * probes stays the same. */
 static void on_timer(void *arg)
 {
     struct monitor *m = arg;
@@ -408,7 +420,8 @@ static void on_timer(void *arg)
     const struct mono busy_until = prober_busy_until(m->tools.prober);
     struct scheduled *next;
 
-    /* Queued probes would leave back to back, regardless of the turns of their nodes. */
+    /* Wait while the prober is busy. Queued probes would leave back to back, regardless of the
+     * turns of their nodes. */
     if (mono_is_set(busy_until) && mono_before(now, busy_until)) {
         timer_at(&m->timer, busy_until);
         return;
@@ -442,7 +455,8 @@ static bool has_ports(const struct watched *w, const struct monitor_wish *wish)
             memcmp(w->ports, wish->ports, w->port_count * sizeof(*w->ports)) == 0);
 }
 
-/* What was found out about other ports does not count. */
+/* Returns the entry for the IP with exactly the wish's ports, or NULL. Results for other ports do
+ * not carry over. */
 static struct watched *find(struct watched *first, struct ip ip, const struct monitor_wish *wish)
 {
     while (first != NULL && !(ip_eq(first->ip, ip) && has_ports(first, wish)))
@@ -450,7 +464,8 @@ static struct watched *find(struct watched *first, struct ip ip, const struct mo
     return first;
 }
 
-/* After a change of the unready endpoints. Returns true if the last probe may be out of date. */
+/* Updates the finding after the unready endpoints have changed. Returns true if the last probe may
+ * be out of date. */
 static bool follow_grace(struct monitor *m, struct watched *w, struct mono now)
 {
     const bool is_running = grace_is_running(w->grace, now);
@@ -479,7 +494,8 @@ static void update(struct monitor *m, struct watched *w, const struct monitor_wi
         w->is_routed == wish->is_routed &&
         (at.subnet.len == 0 || schedule_is_in(&w->scheduled, at.subnet)))
         return;
-    w->answered = w->is_routed == wish->is_routed ? w->answered : 0; /* else it takes another way */
+    /* Forget the earlier answers if probes take another path from now on. */
+    w->answered = w->is_routed == wish->is_routed ? w->answered : 0;
     w->announcer = w->last_hop = wish->announcer;
     if (w->traced != NULL)
         traced_hint(w->traced, HINT_MOVED, 0);

@@ -137,7 +137,8 @@ static void add_gateways(const struct monitor *m, struct hop_test_options *test)
     if (test->control.family == IP_NONE || ip_eq(test->control, e->target.ip) ||
         !m->options.link_hosts(m->options.arg, e->target.ip, NULL, &hosts))
         return;
-    /* A third node also shows a broken path between the router and the owner. */
+    /* Prefer a third node as the control, because it also shows a broken path between the router
+     * and the owner. */
     for (size_t i = 0; i < hosts.count; i++) {
         if (!str_eq(hosts.witnesses[i], e->nodes[0].name))
             test->control = hosts.witness_ips[i];
@@ -240,7 +241,8 @@ struct search {
     struct watched *found;
 };
 
-/* Of the Services that share an IP, prefers the one with the port to one without probed ports. */
+/* Finds the entry for the target of a hop test. If Services share the IP, it prefers the one with
+ * the target's port to one without probed ports. */
 static void find_watched(void *arg, struct watched *w)
 {
     struct search *s = arg;

@@ -45,7 +45,7 @@ bool own_share_takes_turn(const struct monitor *m, struct watched *w)
     const bool is_due = w->own_share.is_due;
 
     if (!own_share_exists(m, w))
-        return w->own_share.failures > 0; /* to end the finding */
+        return w->own_share.failures > 0; /* one more turn clears the failures */
     w->own_share.is_due = !is_due;
     return is_due && w->scheduled.failures == 0 && w->scheduled.cause == CAUSE_ACCEPTED;
 }
@@ -79,8 +79,9 @@ static void find_watched(void *arg, struct watched *w)
         r->found = w;
 }
 
-/* A port that has never accepted a probe may be unused. The answer does not tell silence from the
- * refusal of a Pod that is starting. */
+/* Counts the result of a probe of this node's share. A failure is ignored if the port has never
+ * accepted a probe, because it may be unused. It is also ignored while a Pod of this node may be
+ * starting, because the result does not tell that Pod's refusal from silence. */
 static void on_result(struct monitor *m, const struct reachability_message *message)
 {
     const enum reachability_answer answer = message->answers[TARGET_STANDBY];
@@ -112,7 +113,8 @@ static void on_probe(void *arg, const struct probe_fsm *f)
         at = &(*at)->next;
     *at = r->next;
     r->message.kind = REACHABILITY_SHARE_RESULT;
-    /* A node whose proxy has no Pod returns the SYN, so a client would be served. */
+    /* A returned SYN is no failure. The node's proxy has no Pod, and the sender would serve a
+     * client instead. */
     r->message.answers[TARGET_STANDBY] = f->result == PROBE_ANSWERS    ? ANSWER_YES
                                          : f->result == PROBE_RETURNED ? ANSWER_UNTOLD
                                                                        : ANSWER_NO;

@@ -7,7 +7,8 @@
 
 #include <time.h>
 
-/* A hop test gives the same advice if it sees which Pod refuses. */
+/* Adds advice about unready Pods to the text of a refusal. A hop test gives the same advice if it
+ * sees which Pod refuses. */
 static void add_readiness(struct finding *f, const struct watched *w, struct arena *a)
 {
     if (cause_outcome(f->cause) == OUTCOME_FAILS && f->problem != NULL &&

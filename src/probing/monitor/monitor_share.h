@@ -3,7 +3,8 @@
 
 #include <stdint.h>
 
-/* In the record of a Service that another node probes (monitor_count); zeroed: none does. */
+/* The turns in the schedule of a Service that another node probes (monitor_count). It is part of
+ * the Service's record, and zeroed if no other node probes it. */
 struct monitor_share {
     uint32_t announcer; /* 0: not counted */
     uint16_t prober;

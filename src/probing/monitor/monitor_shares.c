@@ -21,7 +21,8 @@ void monitor_on_interfaces(struct monitor *m)
         m->knows_subnets = false;
 }
 
-/* The list is kept, because with IPVS a node has the addresses of all Services. */
+/* The subnets are cached, because listing them is slow with IPVS, where a node has the addresses of
+ * all Services. */
 struct prefix monitor_subnet_of(struct monitor *m, struct ip ip)
 {
     struct prefix found = {0};
@@ -49,7 +50,8 @@ static const struct ip *first_of(const struct monitor_others *o, enum ip_family 
     return NULL;
 }
 
-/* A new prober takes a turn just as a new address does, so it is counted anew. */
+/* An address is counted anew when its prober changes, because it then takes a turn just as a new
+ * address does. */
 void monitor_count(struct monitor *m, struct monitor_share *of, const struct monitor_others *o)
 {
     const bool is_same = of->announcer == o->announcer && of->prober == (uint16_t)o->prober;

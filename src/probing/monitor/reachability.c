@@ -22,23 +22,28 @@
 #define YOUNG_NS (30 * NS_PER_SEC) /* a speaker accepts reminders for this long after joining */
 
 enum {
-    PORTS_DOUBTED_MAX = 4, /* at a time: witnesses send five requests a second */
-    NETWORKS_ROOM = 4,     /* entries of the report that are reserved for networks */
+    /* The most ports under test at a time, because witnesses send only five requests a second. */
+    PORTS_DOUBTED_MAX = 4,
+    NETWORKS_ROOM = 4, /* entries of the report that are reserved for networks */
     COMPLAIN_TO_ALL_MAX = 128,
 };
 
-/* A network, or a port of an address, for which this node is or was in doubt. */
+/* A subnet, or a port of an address, at which this node's reachability is or was in doubt. */
 struct subject {
     struct unreachable where;
     struct reachability_fsm fsm;
     bool is_reported;
-    struct ip ip;                      /* the address of the complaint */
-    const void *holder;                /* of a port; NULL: none is known */
-    struct ip hosts[TARGET_HOSTS_MAX]; /* of a network; they stay while the node is unreachable */
-    uint32_t id;                       /* of the round */
+    struct ip ip; /* the address of the complaint */
+    /* The Service that has the port. It is NULL for a subnet, or if none is known. */
+    const void *holder;
+    /* The hosts that stand for a subnet's clients. They stay the same while the node is
+     * unreachable. */
+    struct ip hosts[TARGET_HOSTS_MAX];
+    uint32_t id; /* identifies the current round in messages */
     char witnesses[WITNESSES_MAX][REACHABILITY_NAME_SIZE]; /* the first is the standby */
-    uint64_t sample_seed;        /* the rounds of one test for a filter use the same sample */
-    struct link_subnets subnets; /* of the interface, when it was last seen */
+    uint64_t sample_seed; /* the rounds of one test for a filter use the same sample */
+    /* The subnets of the interface, when it was last seen. */
+    struct link_subnets subnets;
     /* A complaint that arrived while this node tested its link as a standby; kind 0: none. */
     struct reachability_message deferred;
 };
@@ -126,7 +131,8 @@ static bool has_room_for_port(const struct reachability *r)
            MEMBER_UNREACHABLE_MAX - NETWORKS_ROOM;
 }
 
-/* Of those at rest, the one that was restored longest ago, or never; NULL: none. */
+/* Returns a slot to reuse, or NULL. That is the reachable subject with the oldest recovery, and one
+ * that has never been unreachable comes first. */
 static struct subject *find_idle(const struct reachability *r)
 {
     struct subject *found = NULL;
@@ -141,7 +147,7 @@ static struct subject *find_idle(const struct reachability *r)
     return found;
 }
 
-/* NULL: there is no room. */
+/* Returns the subject for `where`, which it adds if necessary, or NULL if there is no room. */
 static struct subject *find_or_add(struct reachability *r, struct unreachable where)
 {
     struct subject *s = find(r, where);
@@ -225,7 +231,8 @@ static void extend_to_new_subnets(struct reachability *r, struct subject *s)
     }
 }
 
-/* Returns whether the result of reachability_list has changed. */
+/* Applies the states of the machines to the report, and sets the timer. Returns whether the result
+ * of reachability_list has changed. */
 static bool update_subjects(struct reachability *r)
 {
     struct mono due = {0};
@@ -255,7 +262,7 @@ static bool update_subjects(struct reachability *r)
     return has_changed;
 }
 
-/* Call it after every event of a state machine. */
+/* Publishes any change of the report. Call it after every event of a state machine. */
 static void settle(struct reachability *r)
 {
     if (update_subjects(r))
@@ -278,7 +285,8 @@ static struct link_question link_of(struct reachability *r, struct ip ip)
                                   .choice = random_next(&r->random)};
 }
 
-/* False if the subject no longer exists. */
+/* Finds the witnesses and hosts for the next round. Returns false if the subject no longer exists,
+ * or if the standby of a doubted subject cannot be its first witness. */
 static bool find_hosts(struct reachability *r, struct subject *s, struct link_hosts *ret)
 {
     struct link_question q = link_of(r, s->ip);
@@ -306,7 +314,7 @@ static void ask(struct reachability *r, struct subject *s, const struct link_hos
     }
 }
 
-/* There is nothing to probe, so the round ends at once without evidence. */
+/* Ends a round at once and without evidence, because there is nothing to probe. */
 static void skip_round(struct subject *s, struct mono now)
 {
     static const enum reachability_answer untold[TARGETS] = {0};
@@ -316,8 +324,9 @@ static void skip_round(struct subject *s, struct mono now)
 }
 
 /*
- * The first round for a network asks for the address of the complaint, the others for the node's
- * own. If only the former is silent, the rounds of begin_filter_round follow.
+ * Starts a round that tests a link or a port. For a subnet, the first round probes the address of
+ * the complaint, and the others probe the node's own address. If only the former is silent, the
+ * rounds of begin_filter_round follow.
  */
 static void begin_link_round(struct reachability *r, struct subject *s,
                              const struct link_hosts *hosts, struct mono now)
@@ -342,11 +351,13 @@ static void begin_link_round(struct reachability *r, struct subject *s,
     m.targets[TARGET_OWNER] = (struct ip){0};
     if (m.port == 0 && !(s->fsm.is_standby && s->fsm.state == REACHABILITY_DOUBTED))
         m.targets[TARGET_STANDBY] = (struct ip){0};
-    witness_probe(r->witness, &m); /* without a sender */
+    /* This node probes too. The request has no sender, so the result stays here. */
+    witness_probe(r->witness, &m);
 }
 
-/* A node without a Service IP cannot test the filter. It stays unreachable, because taking IPs back
- * on trial would break their connections. */
+/* Starts a round that tests whether the switch port filters Service IPs. A node without a Service
+ * IP cannot test that, and skips the round. It stays unreachable, because taking IPs back on trial
+ * would break their connections. */
 static void begin_filter_round(struct reachability *r, struct subject *s,
                                const struct link_hosts *hosts, struct mono now)
 {
@@ -373,8 +384,9 @@ static void begin_filter_round(struct reachability *r, struct subject *s,
     witness_probe(r->witness, &m);
 }
 
-/* A subnet that is gone stays unreachable for the hold-down, so that its successor inherits that.
- */
+/* Starts the next round of a subject, or cancels the test if the subject is gone. An unreachable
+ * subnet that is gone keeps its state for the hold-down, so that a subnet that replaces it inherits
+ * that state. */
 static void begin_round(struct reachability *r, struct subject *s, struct mono now)
 {
     bool is_link_down = s->fsm.state == REACHABILITY_UNREACHABLE && s->where.port == 0;
@@ -410,7 +422,7 @@ static void on_timer(void *arg)
     settle(r);
 }
 
-/* `m->sender` is "" for the probes of this node itself. */
+/* Passes the answers of a witness to their round. `m->sender` is "" for this node's own probes. */
 static void on_result(struct reachability *r, const struct reachability_message *m)
 {
     for (size_t i = 0; i < r->count; i++) {
@@ -459,8 +471,9 @@ static void on_complaint(struct reachability *r, const struct reachability_messa
     settle(r);
 }
 
-/* The probes of a standby also fail if its own link is cut, so it has witnesses test that link.
- * Otherwise it would stay eligible, and get the addresses when the owner fails. */
+/* Asks witnesses to test this node's link, after its probe of `ip` got no reply. The probes of a
+ * standby also fail if its own link is cut. Without this test it would stay eligible, and get the
+ * addresses when the owner fails. */
 static void doubt_own_link(struct reachability *r, struct ip ip)
 {
     const struct link_question q = link_of(r, ip);

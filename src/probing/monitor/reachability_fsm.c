@@ -3,15 +3,16 @@
 
 #include <string.h>
 
-#define ROUND_NS (7 * NS_PER_SEC) /* a probe takes 2 s, and may have to wait for its turn */
+/* The longest time for a round. A probe takes 2 s, and may have to wait for its turn. */
+#define ROUND_NS (7 * NS_PER_SEC)
 #define REMINDED_NS (1 * NS_PER_SEC)
 #define RETRY_NS (10 * NS_PER_SEC)
 #define HOLD_NS (30 * NS_PER_SEC)
 
 enum {
     LINK_ROUNDS = 2,
-    /* If some Pods of a Service are broken, a round is against this node by chance, at most one
-     * time in four. */
+    /* A port needs more rounds. If some Pods of its Service are broken, up to one round in four
+     * counts against this node by chance. */
     PORT_ROUNDS = 8,
     MISSED_MAX = 2,
     RELAPSES_MAX = 4,
@@ -48,9 +49,10 @@ static bool reaches_a_host(const struct testimony *t)
 }
 
 /*
- * A standby that misses the owner may itself be cut off, alone or with other nodes, or the switch
- * may keep all nodes apart. So it must reach every host that the owner does. And it must reach one
- * more, or a witness must reach it and not the owner.
+ * Whether the standby's link is shown to be better than the owner's. The standby must reach every
+ * host that the owner reaches. It must also reach one more, or another witness must reach it and
+ * not the owner. That a standby misses the owner is not enough: it may itself be cut off, alone or
+ * with other nodes, or the switch may keep all nodes apart.
  */
 static bool is_link_better(const struct reachability_round *r)
 {
@@ -76,7 +78,8 @@ static bool is_owner_silent(const struct reachability_round *r)
            count_answers(r, TARGET_OWNER, ANSWER_YES) == 0;
 }
 
-/* A reply for a Service IP of another node shows that not all ports filter. */
+/* Whether a Service IP of another node has replied, which shows that not all switch ports
+ * filter. */
 static bool is_another_port_open(const struct reachability_round *r)
 {
     for (size_t i = 0; i < r->count; i++) {
@@ -86,7 +89,8 @@ static bool is_another_port_open(const struct reachability_round *r)
     return reaches_a_host(&r->own);
 }
 
-/* The first round after a complaint is the one that probes the Service IP. */
+/* Whether the Service IP was silent, so that the switch port may filter it. Only the first round
+ * after a complaint probes that IP, and `failed` shows that it was silent then. */
 static bool may_be_filter(const struct reachability_fsm *f)
 {
     return !f->is_port && !f->is_standby && !f->is_filter &&
@@ -115,9 +119,9 @@ static bool is_on_link(const struct reachability_round *r, size_t witness)
            (witness == 0 && count_answers(r, TARGET_STANDBY, ANSWER_YES) > 0);
 }
 
-/* A witness that has lost the link itself does not count against the owner. Without witnesses, only
- * hosts that are still silent do: the node serves all addresses then, and should not lose them to
- * the next node that starts. */
+/* Whether the round shows that this node is reachable again. A witness that has lost the link
+ * itself does not count against it. Without witnesses, only hosts that are still silent do. The
+ * node then serves all addresses, and should not lose them to the next node that starts. */
 static bool owner_answers(const struct reachability_fsm *f)
 {
     const struct reachability_round *r = &f->round;
@@ -191,7 +195,8 @@ static void end_doubted_round(struct reachability_fsm *f, struct mono now)
     }
 }
 
-/* A round without any reply shows nothing: its messages may be lost. */
+/* Counts a round towards the recovery. A round without any reply is ignored, because its messages
+ * may have been lost. */
 static void end_unreachable_round(struct reachability_fsm *f, struct mono now)
 {
     f->due = mono_add(now, RETRY_NS);

@@ -33,47 +33,53 @@
 
 enum { WITNESSES_MAX = 3, FILTER_ROUNDS = 3 };
 
-/* What one node has found. */
+/* The results of one node's probes in a round. */
 struct testimony {
     bool has_replied;
     enum reachability_answer answers[TARGETS];
 };
 
 struct reachability_round {
-    size_t count;                              /* of the witnesses that were asked */
-    struct testimony witnesses[WITNESSES_MAX]; /* the first would take this node's place */
+    size_t count; /* the number of witnesses that were asked */
+    /* The first witness is the standby, which would take this node's place. */
+    struct testimony witnesses[WITNESSES_MAX];
     struct testimony own;
 };
 
 enum reachability_state { REACHABILITY_REACHABLE, REACHABILITY_DOUBTED, REACHABILITY_UNREACHABLE };
 
-/* Zeroed, but for `is_port`: REACHABLE. */
+/* A struct that is zeroed, except for `is_port`, is in the state REACHABLE. */
 struct reachability_fsm {
     enum reachability_state state;
     bool is_port;
-    bool is_standby;         /* DOUBTED by itself: it must also miss the first witness */
-    bool is_filter;          /* the rounds test for a filter, see above */
-    bool is_asking;          /* a round is under way */
-    struct mono due;         /* its end, or else the begin of the next one; unset in REACHABLE */
-    unsigned failed, missed; /* rounds in DOUBTED: against this node; without all replies */
+    /* This node doubts its own link as a standby. A round then counts against it only if it cannot
+     * reach the first witness either. */
+    bool is_standby;
+    bool is_filter; /* the rounds test for a filter, see above */
+    bool is_asking; /* a round is under way */
+    /* The end of that round, or else the start of the next one. It is unset in REACHABLE. */
+    struct mono due;
+    /* The rounds in DOUBTED that counted against this node, and those that lacked a reply. */
+    unsigned failed, missed;
     struct mono answers_since;
-    struct mono restored; /* the last end of UNREACHABLE */
+    struct mono restored; /* when UNREACHABLE last ended */
     unsigned relapses;
     struct reachability_round round;
 };
 
 void reachability_fsm_on_complaint(struct reachability_fsm *f, struct mono now);
-/* This node gets no reply for the address of another one, which may be its own fault. */
+/* Call it when this node gets no reply for another node's address, which may be its own fault. */
 void reachability_fsm_on_silence(struct reachability_fsm *f, struct mono now);
 void reachability_fsm_on_reminder(struct reachability_fsm *f, struct mono now);
 /* From now on, replies for the node's own IP are enough to end UNREACHABLE. */
 void reachability_fsm_forget_filter(struct reachability_fsm *f);
-/* The network or the Service is gone: REACHABLE at once. */
+/* Returns to REACHABLE at once, for example because the subnet or the Service is gone. */
 void reachability_fsm_cancel(struct reachability_fsm *f, struct mono now);
 
-/* Call it at `due`. True: ask witnesses now, and call reachability_fsm_on_asked first. */
+/* Call it at `due`. If it returns true, call reachability_fsm_on_asked and then ask the
+ * witnesses. */
 bool reachability_fsm_tick(struct reachability_fsm *f, struct mono now);
 void reachability_fsm_on_asked(struct reachability_fsm *f, size_t witnesses, struct mono now);
-/* `witness`: an index, or -1 for this node itself. */
+/* Records the answers of one node. `witness` is an index, or -1 for this node itself. */
 void reachability_fsm_on_answers(struct reachability_fsm *f, int witness,
                                  const enum reachability_answer answers[TARGETS], struct mono now);

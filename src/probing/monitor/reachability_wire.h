@@ -43,15 +43,17 @@ struct reachability_message {
     char sender[REACHABILITY_NAME_SIZE];
     uint32_t id;
     struct ip ip;
-    uint8_t network_len; /* REACHABILITY_REMINDER */
-    uint16_t port;       /* 0: ARP or NDP; else a SYN for `ip` is sent to each target */
-    /* REACHABILITY_REQUEST: the owner's interface in the network. A reply that comes only from its
-     * other interfaces does not count. Zeroed: any reply does. */
+    /* The prefix length of the subnet in a REACHABILITY_REMINDER. */
+    uint8_t network_len;
+    uint16_t port; /* 0: ARP or NDP; else a SYN for `ip` is sent to each target */
+    /* In a REACHABILITY_REQUEST, the MAC address of the owner's interface in the subnet. A reply
+     * that comes only from its other interfaces does not count. If it is zeroed, any reply
+     * counts. */
     uint8_t owner_mac[MAC_LEN];
     struct ip targets[TARGETS]; /* of the family of `ip`; IP_NONE: not to be probed */
     enum reachability_answer answers[TARGETS];
 };
 
 void reachability_write(struct wr *w, const struct reachability_message *m);
-/* 0; -ENOMSG for another kind of message; -EBADMSG. */
+/* Returns 0, -ENOMSG for another kind of message, or -EBADMSG. */
 NODISCARD int reachability_read(struct reachability_message *ret, struct rd *r);

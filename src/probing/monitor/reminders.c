@@ -7,7 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ABSENT_MAX = 256 }; /* entries beyond the number of members; some nodes never return */
+/* The most entries beyond the number of members, because some nodes never return. */
+enum { ABSENT_MAX = 256 };
 
 struct remembered {
     struct member_unreachable list;
@@ -32,7 +33,7 @@ static void remember(struct reminders *r, const char *node, const struct member_
     e = xmalloc(sizeof(*e) + size);
     e->list = *list;
     memcpy(e->node, node, size);
-    (void)map_put_str(&r->by_node, e->node, e); /* it is new */
+    (void)map_put_str(&r->by_node, e->node, e); /* the key is new */
 }
 
 static void update_member(const struct membership_peer *p, void *arg)

@@ -20,7 +20,8 @@ static void add_own(struct service_sample *s, struct ip ip)
         s->highest = ip;
 }
 
-/* Reservoir sampling. A Service may use the IP of a node, which passes every filter. */
+/* Adds an IP to `others` by reservoir sampling. It skips a Service IP that is a node's own, because
+ * that passes every filter. */
 static void add_other(struct search *s, struct ip ip)
 {
     size_t at = s->other_count < TARGET_HOSTS_MAX

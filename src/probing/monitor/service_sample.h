@@ -7,8 +7,8 @@
 
 /* Missing entries are IP_NONE. */
 struct service_sample {
-    /* Of the IPs that this node announces. If a filter allows only a part of the pool, one of the
-     * two probably answers, and the node keeps its IPs. */
+    /* The lowest and the highest of the IPs that this node announces. If a filter allows only a
+     * part of the pool, one of the two probably answers, and the node keeps its IPs. */
     struct ip lowest, highest;
     struct ip others[TARGET_HOSTS_MAX]; /* a random choice of those that it does not announce */
 };

@@ -12,7 +12,7 @@ struct request {
     struct request *next;
     struct witness *witness;
     struct reachability_message message;
-    unsigned pending; /* probes */
+    unsigned pending; /* the number of probes under way */
 };
 
 struct witness {
@@ -47,8 +47,8 @@ static void find_pair(const struct membership_peer *p, void *arg)
         pair->is_one_node = true;
 }
 
-/* A node whose proxy has no rule for the address routes the SYN to the node that announces it, and
- * that one replies. */
+/* Whether the reply came from the node that got the SYN. A node whose proxy has no rule for the
+ * address routes the SYN to the node that announces it, and that one replies. */
 static bool has_accepted_itself(const struct witness *w, const struct probe_fsm *f)
 {
     struct mac_pair pair = {w->options.membership, {f->stations[0], f->replied_by}, false};
@@ -59,7 +59,8 @@ static bool has_accepted_itself(const struct witness *w, const struct probe_fsm 
     return pair.is_one_node;
 }
 
-/* Linux answers ARP requests for an address of the host on all its interfaces. */
+/* Whether the owner has replied only from other interfaces than the tested one. Linux answers ARP
+ * requests for an address of the host on all its interfaces. */
 static bool is_only_another_interface(const struct request *r, const struct probe_fsm *f)
 {
     static const uint8_t any[MAC_LEN] = {0};

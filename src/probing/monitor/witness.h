@@ -10,14 +10,15 @@ struct witness;
 struct witness_options {
     const struct asking_tools *tools;
     const struct membership *membership;
-    /* `request` has its answers now. May be called from witness_probe. */
+    /* Called when `request` has its answers. That may happen inside witness_probe. */
     void (*done)(void *arg, const struct reachability_message *request);
     void *arg;
 };
 
 struct witness *witness_new(const struct witness_options *options);
-struct witness *witness_free(struct witness *w); /* before the prober; accepts and returns NULL */
+/* Call it before the prober is freed. Accepts and returns NULL. */
+struct witness *witness_free(struct witness *w);
 
-/* Copies the request. Without an address in the network of its address, or while too many requests
- * are under way, all answers are ANSWER_UNTOLD. */
+/* Starts the probes of a request, which it copies. All answers are ANSWER_UNTOLD if this node has
+ * no address in the subnet of the request's IP, or while too many requests are under way. */
 void witness_probe(struct witness *w, const struct reachability_message *request);
