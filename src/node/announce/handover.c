@@ -12,13 +12,17 @@
 #include <stdlib.h>
 
 #define TICK_NS (5 * NS_PER_MS) /* least time between two passes over all records */
-/* Time for the election after a change of members, before a regained peer is told our addresses. */
+/* How long to wait before a peer that has returned is told our addresses. The election needs that
+ * time after a change of members. */
 #define REGAINED_WAIT_NS (100 * NS_PER_MS)
 
 enum {
-    TICK_BATCH = 1024,   /* records that are due, per callback */
-    TRIM_FROM = 256,     /* records; the memory of that many is returned to the kernel */
-    REGAINED_MAX = 4096, /* addresses; with more, only gratuitous frames reveal a second owner */
+    TICK_BATCH = 1024, /* the most due records that one callback handles */
+    /* After the table has had room for this many records, its memory is returned to the kernel. */
+    TRIM_FROM = 256,
+    /* The most addresses that a returned peer is told. With more, only gratuitous frames reveal a
+     * second owner. */
+    REGAINED_MAX = 4096,
 };
 
 struct record_key {
@@ -26,26 +30,29 @@ struct record_key {
     uint8_t protocol;
 };
 
-/* An address and a protocol. */
+/* The state of the handover for one address and one protocol. */
 struct record {
     struct record_key key;
     struct ip ip;
     uint8_t route_len;
     struct handover_fsm fsm;
-    struct party *parties; /* owned */
+    struct party *parties; /* the Services that use the address; owned */
 };
 
-/* A Service on an address. */
+/* Links a Service to the record of one of its addresses. */
 struct party {
     struct party *next, *next_of_service;
     struct announced *service;
     struct record *record;
     struct handover_wish wish;
-    struct ip first; /* address of the Service, by which its nodes are ranked */
+    /* The first address of the Service, by which its nodes are ranked. */
+    struct ip first;
     uint64_t endpoints_hash;
     enum pod_grade follows_probes;
     bool has_siblings; /* the Service has further addresses */
-    bool is_lasting;   /* the address is shared, or not announced like the others of the Service */
+    /* The record must stay, because the address is shared or is not announced like the Service's
+     * other addresses. */
+    bool is_lasting;
     bool is_announced; /* as of the last put */
 };
 
@@ -54,7 +61,7 @@ struct handover {
     struct handover_peers *peers;
     struct map records; /* struct record_key -> struct record, owned */
     struct timer timer, regained;
-    struct mono armed; /* time of `timer`; unset: off */
+    struct mono armed; /* when `timer` fires; unset: it is stopped */
     bool is_frozen;
 };
 
@@ -109,7 +116,8 @@ static void party_free(struct party *p)
     free(p);
 }
 
-/* A Service that announces the address and has no party was at rest, and so elected. */
+/* Adds a party for a Service that already announces the address of a new record. The Service was at
+ * rest until now, which means that this node is elected for it. */
 static void adopt(void *arg, const void *holder)
 {
     struct announced *s = (struct announced *)(uintptr_t)holder;
@@ -133,7 +141,7 @@ static struct record *record_new(struct handover *h, struct ip ip, enum announce
     r->key = key_of(ip, protocol);
     r->ip = ip;
     r->fsm = handover_fsm_new(protocol == ANNOUNCE_LAYER2, is_announced);
-    (void)map_put(&h->records, &r->key, sizeof(r->key), r); /* it is new */
+    (void)map_put(&h->records, &r->key, sizeof(r->key), r); /* the key is new */
     if (protocol == ANNOUNCE_LAYER2 && is_announced)
         l2_each_holder(h->options.l2, ip, adopt, r);
     return r;
@@ -141,13 +149,14 @@ static struct record *record_new(struct handover *h, struct ip ip, enum announce
 
 static void record_free(struct handover *h, struct record *r)
 {
-    (void)map_del(&h->records, &r->key, sizeof(r->key)); /* which is r */
+    (void)map_del(&h->records, &r->key, sizeof(r->key)); /* it returns r */
     while (r->parties != NULL)
         party_free(r->parties);
     free(r);
 }
 
-/* The record of an address that a Service announces by Layer 2, or that has one; else NULL. */
+/* Returns the Layer 2 record of the address, or NULL. It creates one if a Service announces the
+ * address here. */
 static struct record *record_wake(struct handover *h, struct ip ip)
 {
     struct record *r = record_find(h, ip, ANNOUNCE_LAYER2);
@@ -157,7 +166,8 @@ static struct record *record_wake(struct handover *h, struct ip ip)
     r = record_new(h, ip, ANNOUNCE_LAYER2, true);
     if (r->parties != NULL)
         return r;
-    record_free(h, r); /* its Service has lost it, and the next flush withdraws it */
+    /* The Service has lost the address, and the next flush withdraws it. */
+    record_free(h, r);
     return NULL;
 }
 
@@ -168,8 +178,9 @@ static bool is_needed(const struct record *r)
             return true;
         if (p->is_announced && p->wish.role != ROLE_ELECTED)
             return true; /* without a record, this Service would count as elected */
+        /* This Service's election will count as soon as the other Services leave. */
         if (!p->is_announced && p->wish.role == ROLE_ELECTED)
-            return true; /* its election counts as soon as the other Services leave */
+            return true;
     }
     return r->parties != NULL && !handover_fsm_is_at_rest(&r->fsm);
 }
@@ -182,7 +193,8 @@ static void arm(struct handover *h, struct mono deadline)
     timer_at(&h->timer, deadline);
 }
 
-/* After the last event of a callback for the record, which may be freed. */
+/* Frees the record if it is no longer needed, or else sets the timer for it. Call it after the last
+ * event of a callback. */
 static void record_rest(struct handover *h, const struct handover_context *c, struct record *r)
 {
     struct mono deadline = handover_fsm_deadline(&r->fsm, c), soonest = mono_add(c->now, TICK_NS);
@@ -217,12 +229,13 @@ static bool is_starting(const struct handover *h)
     return !*h->options.is_complete || (m != NULL && membership_is_unsure(m));
 }
 
-/* Completes the statement with our stance, and sends it. `r`: NULL if the address has no record. */
+/* Adds our stance to the statement, and sends it. `r` is NULL if the address has no record. */
 static void state_to(struct handover *h, uint32_t node, const struct record *r,
                      struct handover_statement s)
 {
     s.stance = r != NULL ? handover_fsm_stance(&r->fsm, node) : STANCE_NONE;
-    /* A speaker that starts may be about to resume the address, so no backup must step in. */
+    /* A starting speaker says WANTS, so that no backup steps in. It may be about to resume the
+     * address. */
     if (s.stance == STANCE_NONE && !s.is_bgp && is_starting(h))
         s.stance = STANCE_WANTS;
     if (s.is_bgp && (r == NULL || s.stance >= STANCE_ENDS)) {
@@ -243,7 +256,8 @@ static void send_to(struct handover *h, uint32_t node, const struct record *r, b
         state_to(h, node, r, s);
 }
 
-/* What the Services on an address act on. */
+/* The part of a record's state that its Services depend on. It is compared before and after an
+ * event. */
 struct standing {
     enum handover_state state;
     uint32_t peer;
@@ -283,7 +297,7 @@ static void log_change(const struct handover *h, const struct record *r, struct 
                   F_S("from", handover_state_name(before.state)));
 }
 
-/* One event of a record. */
+/* What is needed to handle one event of a record. */
 struct event_scope {
     struct handover *h;
     struct handover_context c;
@@ -354,11 +368,14 @@ static bool have_same_endpoints(const struct record *r)
 }
 
 /*
- * Services on one address elect different nodes if their first addresses differ. The election of a
- * dual-stack Service then counts, so that its addresses stay together; of several, that with the
- * lowest first address. Before that, the election that asks the least of the Pods counts. That
- * keeps UDP flows with a Pod that still serves, for example. Returns less than 0 if that of `a`
- * counts.
+ * Compares the elections of two Services on one address, and returns less than 0 if that of `a`
+ * counts. Such Services can elect different nodes. The rules are, in this order:
+ *
+ * - A Service that elects a node comes first.
+ * - The election that asks the least of the Pods comes first. That keeps UDP flows with a Pod that
+ *   still serves, for example.
+ * - A dual-stack Service comes first, so that its addresses stay together.
+ * - The Service with the lowest first address comes first.
  */
 static int election_cmp(const struct party *a, const struct party *b)
 {
@@ -372,9 +389,13 @@ static int election_cmp(const struct party *a, const struct party *b)
 }
 
 /*
- * The Service whose wish counts for the address. That is the one with the best role if speakers
- * exchange no statements, since the others then act on every election; and if the Services have
- * their endpoints on different nodes, since the node that one elects may not serve another.
+ * Returns the Service whose wish counts for the address. Usually election_cmp decides. In three
+ * cases, the Service with the best role for this node counts instead:
+ *
+ * - The protocol is BGP, which allows several owners.
+ * - Speakers exchange no statements, so the others act on every election.
+ * - The Services have their endpoints on different nodes, so the node that one elects may not serve
+ *   another.
  */
 static const struct party *leader_of(const struct event_scope *e, const struct record *r)
 {
@@ -396,8 +417,8 @@ static const struct party *leader_of(const struct event_scope *e, const struct r
     return leader;
 }
 
-/* The wish of the leading Service, with the worst obstacle of all. An address that is new for only
- * some of them waits for no probe. */
+/* Returns the wish for the address: that of the leading Service, with the worst obstacle of all its
+ * Services. An address that is new for only some of them does not wait for a conflict probe. */
 static struct handover_wish wish_of(const struct event_scope *e, const struct record *r)
 {
     struct handover_wish wish = leader_of(e, r)->wish;
@@ -411,8 +432,9 @@ static struct handover_wish wish_of(const struct event_scope *e, const struct re
 
         if (p->wish.obstacle > wish.obstacle && !(is_probed && is_known))
             wish.obstacle = p->wish.obstacle;
+        /* That node can serve this Service. If it cannot serve all of them, it says so itself. */
         if (p->wish.elected == wish.unfit)
-            wish.unfit = 0; /* it can serve this Service, and says so if it cannot serve all */
+            wish.unfit = 0;
         if (wish.role == ROLE_ELECTED && p->wish.role == ROLE_ENDING)
             wish.role = ROLE_ELECTED_PARTLY;
         if (wish.role < ROLE_ABLE && p->wish.role >= ROLE_ABLE)
@@ -429,7 +451,8 @@ static void run_wish(const struct event_scope *e, struct record *r)
     perform(e, r, before, handover_fsm_on_wish(&r->fsm, &e->c, &wish));
 }
 
-/* If it is the last one, the caller withdraws the address, which may go to another Service. */
+/* Removes a Service from an address. If it was the last one, the caller withdraws the address,
+ * which may go to another Service. */
 static void leave(const struct event_scope *e, struct party *p)
 {
     struct record *r = p->record;
@@ -487,12 +510,12 @@ static struct party *party_of(const struct event_scope *e, const struct handover
     return party_get(record_find(e->h, s->addresses[address].ip, s->protocol), s->announced);
 }
 
-/* The addresses of a Service, summed up. */
+/* A summary of the states of a Service's addresses. */
 struct sum {
     bool any_announced, any_active;
-    bool any_waits;   /* for replies, for the proxy, or for the probe */
-    bool any_standby; /* by another node */
-    bool any_current; /* by one that is not stale, and so will announce the other addresses */
+    bool any_waits;   /* one waits for replies, for the proxy or for the conflict probe */
+    bool any_standby; /* another node keeps one */
+    bool any_current; /* that node has a current view, so it will announce the others too */
 };
 
 static void add_to_sum(struct sum *sum, const struct handover_fsm *f)
@@ -506,9 +529,10 @@ static void add_to_sum(struct sum *sum, const struct handover_fsm *f)
 }
 
 /*
- * The addresses of a Service begin together, unless one has lost its node or has waited too long. A
- * new address goes to the node that has the others, whether that is elected or keeps them. That
- * does not hold with a sharing key: other Services may tie each address to another node.
+ * Whether this node starts to announce the party's address now. The addresses of a Service begin
+ * together, unless one has lost its node or has waited too long. A new address goes to the node
+ * that has the others, whether that node is elected or only keeps them. That does not hold with a
+ * sharing key, because other Services may tie each address to another node.
  */
 static bool begins(const struct handover_service *s, const struct party *p, const struct sum *sum)
 {
@@ -516,8 +540,10 @@ static bool begins(const struct handover_service *s, const struct party *p, cons
 
     if (handover_fsm_announces(f) || p->wish.role < ROLE_ABLE)
         return false;
+    /* Leave the start to the Service for which this node is elected, because that one asks the
+     * proxy. */
     if (p->wish.role != ROLE_ELECTED && f->wish.role >= ROLE_ELECTED_PARTLY)
-        return false; /* left to the Service that is elected, which asks the proxy */
+        return false;
     if (f->state != HANDOVER_READY)
         return !s->is_shared && sum->any_active && handover_fsm_may_follow(f);
     if (sum->any_announced)
@@ -528,8 +554,9 @@ static bool begins(const struct handover_service *s, const struct party *p, cons
 }
 
 /*
- * Where speakers exchange statements, a Service is announced wherever its addresses are. Otherwise
- * the node that is elected for it announces it, too, whatever this one does.
+ * Whether the Service counts as announced here on the party's address. If speakers exchange
+ * statements, a Service is announced wherever its addresses are. Otherwise the node that is elected
+ * for it announces it too, whatever this one does.
  */
 static bool is_announced(const struct event_scope *e, const struct handover_service *s,
                          const struct party *p)
@@ -546,7 +573,7 @@ static bool is_announced(const struct event_scope *e, const struct handover_serv
     return e->c.has_messages && p->wish.role >= ROLE_ABLE && (was || f->is_exclusive);
 }
 
-/* This node has only some addresses of the Service, and will not get the others. */
+/* Whether this node has only some addresses of the Service, and will not get the others. */
 static bool is_split(const struct event_scope *e, const struct handover_service *s)
 {
     bool any_here = false, any_away = false;
@@ -561,7 +588,8 @@ static bool is_split(const struct event_scope *e, const struct handover_service 
     return any_here && any_away;
 }
 
-/* Steady placement does not keep the addresses of a Service apart: they go to the elected node. */
+/* Turns steady placement off for a Service whose addresses are split over nodes, so that all of
+ * them go to the elected node. */
 static void reunite(const struct event_scope *e, const struct handover_service *s)
 {
     const struct handover_wish *wish = &s->addresses[0].wish;
@@ -734,7 +762,8 @@ bool handover_heard(struct handover *h, const uint8_t *bytes, size_t len)
     if (r < 0 || h->is_frozen || !handover_peers_hear(h->peers, &header, &heard))
         return r != -ENOMSG;
     while (in.left > 0 && handover_read_statement(&statement, &in) == 0) {
-        /* An outdated reply could make the node that stood in stop. The sender asks again. */
+        /* Ignore a statement about an address that is in doubt here. An outdated reply could stop
+         * the node that has stood in, and the sender asks again. */
         if (statement.is_bgp || !l2_is_in_doubt(h->options.l2, statement.ip))
             hear(&e, heard, statement);
     }
@@ -814,7 +843,8 @@ static void tell_address(const struct l2_address_status *address, void *arg)
     handover_peers_send(t->h->peers, t->node, &s);
 }
 
-/* A peer that was apart from this node may announce the same addresses. */
+/* Tells each peer that has returned which addresses this node announces. It may have taken the same
+ * ones while the two were apart. */
 static void on_regained(void *arg)
 {
     struct handover *h = arg;

@@ -19,26 +19,30 @@ struct node_verdict;
 
 struct handover_options {
     struct handover_peers_options peers;
-    struct l2 *l2; /* an address that is lost is withdrawn there at once */
+    /* An address that this node loses is withdrawn from it at once. */
+    struct l2 *l2;
     const struct peering *peering;
     int64_t proxy_wait_ns;
-    const bool *is_complete; /* all Services were evaluated once; borrowed */
-    /* Put that Service again. Must not call back. */
+    /* Points to whether all Services have been evaluated once; borrowed. */
+    const bool *is_complete;
+    /* Asks for another handover_put of the Service. It must not call back into the handover. */
     void (*again)(void *arg, struct announced *s);
-    /* l2_may_begin, for an IP that no peer hands over. */
+    /* Whether this node may start to announce an IP that no peer hands over (l2_may_begin). */
     bool (*may_begin)(void *arg, const struct node_verdict *verdict, struct ip ip);
     void *arg;
 };
 
 struct handover *handover_new(const struct handover_options *options);
-struct handover *handover_free(struct handover *h); /* before the Services; accepts NULL */
+/* Call it before the Services are freed. Accepts and returns NULL. */
+struct handover *handover_free(struct handover *h);
 
 /* One address of a Service. */
 struct handover_address {
     struct ip ip;
-    uint8_t route_len; /* BGP */
+    uint8_t route_len; /* for BGP, the prefix length of its route */
     struct handover_wish wish;
-    bool is_announced; /* a result: a new address may follow the others later */
+    /* Output: whether this node announces it. A new address may follow the others later. */
+    bool is_announced;
 };
 
 /* A Service, for one protocol. */
@@ -47,16 +51,18 @@ struct handover_service {
     const struct node_verdict *verdict; /* for may_begin */
     enum announce_protocol protocol;
     bool is_shared;
-    uint64_t endpoints_hash; /* struct node_verdict */
+    uint64_t endpoints_hash; /* as in struct node_verdict */
     /* The grade of its Layer 2 election if that has preferred serving Pods, or else PODS_ANY. */
     enum pod_grade follows_probes;
-    bool is_routed; /* struct handover_question */
+    bool is_routed; /* as in struct handover_question */
     struct handover_address *addresses;
     size_t count;
-    bool is_overdue; /* a result: it begins, though the proxy does not forward it */
+    /* Output: the announcement begins although the proxy does not forward the Service yet. */
+    bool is_overdue;
 };
 
-/* Returns whether this node announces the Service from now on. */
+/* Updates the state machines of the Service's addresses. Returns whether this node announces the
+ * Service from now on. */
 bool handover_put(struct handover *h, struct handover_service *s);
 void handover_forget(struct handover *h, struct announced *s); /* for both protocols */
 
@@ -64,26 +70,29 @@ void handover_forget(struct handover *h, struct announced *s); /* for both proto
 bool handover_answers_for(const struct handover *h, struct ip ip);
 /* Has another node replied that it announces the address by Layer 2? */
 bool handover_has_other_owner(const struct handover *h, struct ip ip);
-/* Has this node asked for all Layer 2 addresses of the Service, with no obstacle and no owner? */
+/* Whether this node is ready to announce all Layer 2 addresses of the Service, with no obstacle and
+ * no other owner. */
 bool handover_is_vacant(const struct announced *s);
-/* Does this node announce the Service by BGP in place of a stale node? */
+/* Whether this node announces the Service by BGP in place of a node whose view is out of date. */
 bool handover_routes_as_backup(const struct announced *s);
 /* Does a router have our route? */
 bool handover_has_sent(const struct handover *h, struct prefix route);
-/* The other node that announces the Service by Layer 2 while this one wants to; NULL: none. */
+/* Returns the other node that announces the Service by Layer 2 while this one wants to, or NULL. */
 const char *handover_peer_of(const struct handover *h, const struct announced *s);
-/* The home for which this node stands in, as decide_announcer_hash; 0: none. */
+/* Returns the home for which this node stands in, as decide_announcer_hash, or 0. */
 uint32_t handover_instead_of(const struct announced *s);
 bool handover_is_alive(const struct handover *h, uint32_t node);       /* true without gossip */
 const char *handover_name_of(const struct handover *h, uint32_t node); /* NULL: not a live peer */
 bool handover_has_messages(const struct handover *h);
 
 void handover_on_members(struct handover *h);
-void handover_on_rival(struct handover *h, struct ip ip); /* l2_options.rival */
-/* l2_guard_options.wants and l2_guard_options.checked */
+/* Call it when another host has sent a gratuitous frame for the IP (l2_options.rival). */
+void handover_on_rival(struct handover *h, struct ip ip);
+/* These two implement l2_guard_options.wants and l2_guard_options.checked. */
 bool handover_wants(const struct handover *h, struct ip ip);
 void handover_on_check(struct handover *h, struct ip ip, bool is_free);
-/* A message of a member. Returns false if it is of another kind. */
+/* Handles a message of a member. Returns false if it is of another kind. */
 bool handover_heard(struct handover *h, const uint8_t *bytes, size_t len);
-/* From now on nothing changes: the process ends (shutdown.h). */
+/* Stops the timers and ignores further messages, because the process is about to end
+ * (shutdown.h). */
 void handover_freeze(struct handover *h);

@@ -11,10 +11,11 @@
 
 #define ASK_NS (25 * NS_PER_MS)         /* between questions to all speakers */
 #define POLL_NS (50 * NS_PER_MS)        /* between questions to one speaker, in the first second */
-#define SLOW_POLL_NS (1 * NS_PER_SEC)   /* later */
-#define PROXY_POLL_NS (200 * NS_PER_MS) /* later, while this node could take over at once */
-#define VERIFY_NS (400 * NS_PER_MS) /* between questions to silent speakers, while it announces */
-#define SLOW_VERIFY_NS (10 * NS_PER_SEC) /* after a minute */
+#define SLOW_POLL_NS (1 * NS_PER_SEC)   /* after that second */
+#define PROXY_POLL_NS (200 * NS_PER_MS) /* the same, while this node waits only for its proxy */
+/* Between questions to speakers that have not replied, while this node announces. */
+#define VERIFY_NS (400 * NS_PER_MS)
+#define SLOW_VERIFY_NS (10 * NS_PER_SEC) /* the same after a minute */
 #define WATCH_NS (2 * NS_PER_SEC)        /* time for the elected node to learn of the election */
 #define CONTEST_NS (10 * NS_PER_MS) /* time for the statement that follows a gratuitous frame */
 enum {
@@ -24,7 +25,8 @@ enum {
     QUICK_VERIFIES = 150,
     STALE_POLLS = 3,
     CONTEST_POLLS = 10,
-    CONTEST_QUIET_POLLS = 2, /* nobody is asked yet, so that only the rival replies */
+    /* The elected node is not asked in these first polls, so that only the rival replies. */
+    CONTEST_QUIET_POLLS = 2,
 };
 
 /* --- queries --- */
@@ -142,14 +144,14 @@ enum handover_stance handover_fsm_stance(const struct handover_fsm *f, uint32_t 
 
 /* --- changes of state --- */
 
-/* One event. */
+/* The machine, the input and the resulting actions of one event. */
 struct step {
     struct handover_fsm *f;
     const struct handover_context *c;
     struct handover_actions actions;
 };
 
-/* The first message of the state is due after `delay_ns`; -1: it sends none. */
+/* Enters a state. Its first message is due after `delay_ns`, or never if that is -1. */
 static void enter(struct step *s, enum handover_state state, int64_t delay_ns)
 {
     s->f->state = state;
@@ -158,7 +160,8 @@ static void enter(struct step *s, enum handover_state state, int64_t delay_ns)
         delay_ns >= 0 && s->c->has_messages ? mono_add(s->c->now, delay_ns) : (struct mono){0};
 }
 
-/* Backups take turns. Each has enough time to ask all speakers before the next one starts. */
+/* Returns how long this backup waits for its turn. Each backup has enough time to ask all speakers
+ * before the next one starts. */
 static int64_t turn_delay_ns(const struct handover_fsm *f)
 {
     return ASK_NS * (ASKS_FEW + 1) * f->wish.backup_rank;
@@ -184,7 +187,8 @@ static bool awaits_proxy(const struct handover_fsm *f)
     return f->wish.obstacle != OBSTACLE_NONE && f->wish.obstacle != OBSTACLE_IN_USE;
 }
 
-/* A node that stops does not know all that wait for it, so they have to find out. */
+/* Like take_turn, with the interval for questions to one speaker. Waiting nodes must poll, because
+ * a node that stops does not know all of them. */
 static bool take_poll(struct step *s)
 {
     if (s->f->tries < QUICK_POLLS)
@@ -237,7 +241,8 @@ static void choose_asked(struct step *s)
     await_all(s);
 }
 
-/* For BGP the proxy usually answers first, and makes the question needless. */
+/* Enters ASKING. For BGP the first question is delayed, because the proxy usually answers sooner
+ * and makes it needless. */
 static void ask_all(struct step *s)
 {
     enter(s, HANDOVER_ASKING, s->f->is_exclusive ? 0 : POLL_NS);
@@ -257,8 +262,9 @@ static void start_wanting(struct step *s)
 }
 
 /*
- * How often to ask a speaker that does not reply. It has probably failed, too. If it does have the
- * address, the two nodes sort that out later, which with steady placement is a needless move.
+ * Returns how many times to ask a speaker that does not reply. That speaker has probably failed
+ * too. If it does have the address, the two nodes resolve the conflict later. With steady placement
+ * that is a needless move, so the limit is higher.
  */
 static unsigned ask_limit(const struct handover_fsm *f)
 {
@@ -284,7 +290,8 @@ static void settle_asking(struct step *s)
     enter(s, HANDOVER_WAITING, -1);
 }
 
-/* Takes the address against the will of a node that cannot serve it, and does not know yet. */
+/* Whether this node takes the address without the peer's consent. It does so if the peer cannot
+ * serve the address, and does not know that yet. */
 static bool overrules(const struct handover_fsm *f)
 {
     return f->wish.role == ROLE_ELECTED && f->wish.unfit == f->peer &&
@@ -300,7 +307,8 @@ static bool is_released(const struct handover_fsm *f)
            (f->peer_stance == STANCE_SHARES && f->wish.role == ROLE_ELECTED);
 }
 
-/* With steady placement, a third node may keep what the peer offers, or cannot serve. */
+/* Whether to wait for more replies, although the peer offers the address or cannot serve it. With
+ * steady placement, a third node may keep it. */
 static bool awaits_others(const struct step *s)
 {
     const struct handover_fsm *f = s->f;
@@ -328,16 +336,19 @@ static void follow_peer(struct step *s)
             f->since = s->c->now;
         enter(s, HANDOVER_WAITING, POLL_NS);
     }
+    /* In STANDBY, `tries` counts only the polls of a peer with an older view. */
     if (f->state == HANDOVER_STANDBY && f->peer_age != VIEW_OLDER)
-        f->tries = 0; /* it counts the polls of a stale peer */
+        f->tries = 0;
     if (f->state == HANDOVER_STANDBY ? take_turn(s, SLOW_POLL_NS) : take_poll(s))
         s->actions.ask[0] = f->peer;
 }
 
 /*
- * While no node announces the address, waiting gains nothing over a proxy that drops the
- * connections, and loses if the proxy does forward them. Only an address that was not in service
- * waits even then. A silent proxy has no health port, or has yet to open that of a new Service.
+ * Whether to wait for the proxy before announcing. That is worthwhile while another node announces
+ * the address. Otherwise, waiting is no better than a proxy that drops the connections, and worse
+ * than one that does forward them. Only an address that was not in service waits even then. A
+ * silent proxy either has no health port or has yet to open that of a new Service, so only a new
+ * address waits for it.
  */
 static bool is_worth_waiting(const struct handover_fsm *f)
 {
@@ -347,7 +358,8 @@ static bool is_worth_waiting(const struct handover_fsm *f)
            (f->wish.obstacle != OBSTACLE_PROXY_SILENT || f->wish.is_new);
 }
 
-/* The end of the wait for the proxy; unset: it lasts as long as the obstacle. */
+/* Returns the end of the wait for the proxy. It is unset if the wait lasts as long as the
+ * obstacle. */
 static struct mono proxy_deadline(const struct handover_fsm *f, const struct handover_context *c)
 {
     if (!awaits_proxy(f) ||
@@ -384,7 +396,7 @@ static void settle_wanting(struct step *s)
         f->was_announced = f->is_failover = true;
         ask_all(s);
     } else if (!s->c->has_messages && (f->state == HANDOVER_ASKING || f->peer != 0)) {
-        ask_all(s); /* which asks nobody */
+        ask_all(s); /* without messages, this asks nobody */
     }
     if (f->state == HANDOVER_STANDBY && f->wish.is_steady && is_released(f)) {
         f->since = s->c->now;
@@ -419,14 +431,16 @@ static void settle_silent(struct step *s)
 
 /* --- while it announces --- */
 
-/* A node that knows of no successor tells all, since one may stand by. The second candidate checks
- * later that the address has found an owner. */
+/* Stops announcing, and tells the elected node and the peer. A node that knows of no successor
+ * tells all speakers, because one of them may stand by. A backup checks later that the address has
+ * found an owner. */
 static void end(struct step *s)
 {
     struct handover_fsm *f = s->f;
 
+    /* Tell the elected node that the address was in service, because it may not know that. */
     if (!f->is_exclusive && f->wish.role == ROLE_BARRED)
-        s->actions.concede = f->wish.elected; /* which may not know that it was in service */
+        s->actions.concede = f->wish.elected;
     s->actions.tell[0] = f->wish.elected;
     s->actions.tell[1] = f->peer != f->wish.elected ? f->peer : 0;
     s->actions.tells_all = f->is_exclusive && f->wish.role == ROLE_BARRED && f->wish.elected == 0 &&
@@ -485,9 +499,10 @@ static void settle_offering(struct step *s)
 }
 
 /*
- * After a gratuitous frame of an unknown sender, tells all speakers; the sender replies. If
- * statements do not get through, a node that is not elected gives way, so that one owner remains.
- * One that has just resumed does not: the frame may be old, and its sender dead.
+ * Finds the unknown sender of a gratuitous frame: this node tells all speakers its stance, and the
+ * sender replies. If statements do not get through, a node that is not elected gives way, so that
+ * one owner remains. A node that has just resumed does not, because the frame may be old and its
+ * sender dead.
  */
 static void settle_contest(struct step *s)
 {
@@ -508,7 +523,8 @@ static void settle_contest(struct step *s)
     }
 }
 
-/* A home takes the address from this node only if it is an edit, and can serve at that time. */
+/* Updates the home for which this node stands in. A home takes the address from this node only if
+ * it was set by an edit, and can serve at that time. */
 static void note_home(struct step *s)
 {
     struct handover_fsm *f = s->f;
@@ -571,8 +587,9 @@ static int tier_of(enum handover_stance stance)
     return stance < STANCE_KEEPS ? (int)stance : STANCE_KEEPS;
 }
 
-/* A node that was cut off may have caught up with the objects sooner than another. That counts only
- * if it has concluded from them that the other one cannot serve. */
+/* Whether the newer view wins a conflict. A node on the smaller side of a partition may merely have
+ * caught up with the objects sooner. Its newer view counts only if it has concluded from them that
+ * the other node cannot serve, and so says TAKES. */
 static bool view_decides(const struct handover_heard *h, enum handover_stance ours)
 {
     if (h->age == VIEW_OLDER)
@@ -581,9 +598,10 @@ static bool view_decides(const struct handover_heard *h, enum handover_stance ou
 }
 
 /*
- * Two nodes announce the address. Both evaluate this with the same values, and one of them comes
- * first: the one that wants to keep it; has the newer view; has just taken it over; was on the
- * larger side of a partition; is elected; has the lower number.
+ * Whether this node wins when two nodes announce the address. Both evaluate this with the same
+ * values, so exactly one wins. The first of these that differs decides: it wants to keep the
+ * address, it has the newer view, it has just taken the address over, it was on the larger side of
+ * a partition, it is elected, or it has the lower number.
  */
 static bool comes_first(const struct step *s, const struct handover_heard *h)
 {
@@ -607,8 +625,9 @@ static void note_peer(struct handover_fsm *f, const struct handover_heard *h)
     f->peer_age = h->age;
 }
 
-/* A node that has just resumed speaks before it reads the changes that it has missed, and may stop
- * because of them. So an older view wins only if it lasts until the second question. */
+/* Whether to ask again before giving way to a node with an older view. A node that has just resumed
+ * speaks before it reads the changes that it has missed, and may stop because of them. So an older
+ * view wins only if it lasts until the second question. */
 static bool may_be_outdated(const struct handover_fsm *f, const struct handover_heard *h)
 {
     return f->state == HANDOVER_ACTIVE && h->age == VIEW_OLDER &&
@@ -626,7 +645,8 @@ static void hear_of_conflict(struct step *s, const struct handover_heard *h)
         f->is_contested = true;
         return;
     }
-    /* Unless it has begun upon our offer, it may not know that hosts have learned this node. */
+    /* Tell the winner that hosts may have learned this node's MAC address. It knows that already if
+     * it has begun upon our offer. */
     if (f->state != HANDOVER_OFFERING || h->from != f->wish.elected || !f->has_heard_elected)
         s->actions.concede = h->from;
     f->peer = h->from;
@@ -667,7 +687,7 @@ static void hear_watching(struct step *s, const struct handover_heard *h)
     if (h->stance != STANCE_NONE || (!s->f->is_exclusive && h->age != VIEW_OLDER)) {
         enter(s, HANDOVER_IDLE, -1);
     } else if (s->f->is_exclusive && s->f->tries == 0 && s->f->wish.backup_rank > 0) {
-        /* This is no reply, so all backups have heard it. They still take turns. */
+        /* This statement is no reply, so all backups have got it. They still take turns. */
         if (h->age == VIEW_OLDER)
             s->f->due = mono_earlier(s->f->due, mono_add(s->c->now, turn_delay_ns(s->f)));
     } else if (h->age == VIEW_OLDER || (h->age == VIEW_SAME && s->f->wish.role == ROLE_RUNNER_UP)) {
@@ -676,7 +696,8 @@ static void hear_watching(struct step *s, const struct handover_heard *h)
     }
 }
 
-/* Of two nodes that keep the address, the peer stays, unless it cannot serve. */
+/* Whether the sender replaces `peer` as the node to follow. If both keep the address, the peer
+ * stays, unless it cannot serve. */
 static bool displaces_peer(const struct handover_fsm *f, const struct handover_heard *h)
 {
     if (h->stance >= STANCE_KEEPS && f->peer_stance >= STANCE_KEEPS)
@@ -684,7 +705,8 @@ static bool displaces_peer(const struct handover_fsm *f, const struct handover_h
     return h->stance > f->peer_stance;
 }
 
-/* A node that only wants the address counts if it knows more than this one. */
+/* Handles a statement while this node wants the address. A sender that only wants it too becomes
+ * the peer only if its view is newer. */
 static void hear_wanting(struct step *s, const struct handover_heard *h)
 {
     struct handover_fsm *f = s->f;
@@ -692,7 +714,7 @@ static void hear_wanting(struct step *s, const struct handover_heard *h)
     if (h->stance == STANCE_WANTS && f->is_exclusive && !is_elected(f) &&
         h->from == f->wish.elected) {
         forget_peer(f);
-        watch(s); /* that node knows by now */
+        watch(s); /* that node has learned that it is elected */
     } else if (h->stance >= STANCE_ENDS ||
                (h->stance == STANCE_WANTS && h->age == VIEW_NEWER && f->is_exclusive)) {
         f->was_announced = f->was_announced || h->stance >= STANCE_ENDS;
@@ -724,8 +746,9 @@ struct handover_actions handover_fsm_on_wish(struct handover_fsm *f,
     struct step s = {.f = f, .c = c};
     bool changes = wish->role != f->wish.role || wish->elected != f->wish.elected;
 
+    /* Another node may have begun and ended while this one waited. */
     if (!f->is_exclusive && wish->others < f->wish.others)
-        f->was_announced = true; /* another node may have begun and ended during our wait */
+        f->was_announced = true;
     if (f->state == HANDOVER_WAITING && f->wish.obstacle == OBSTACLE_PROXY_STARTS &&
         wish->obstacle != OBSTACLE_PROXY_STARTS)
         f->since = c->now; /* the wait for the rules of this Service starts only now */

@@ -66,29 +66,33 @@ enum handover_state {
     HANDOVER_STANDBY,
     HANDOVER_WAITING,
     HANDOVER_READY,
-    HANDOVER_ACTIVE,   /* announces */
-    HANDOVER_OFFERING, /* announces */
+    HANDOVER_ACTIVE,   /* this node announces the address */
+    HANDOVER_OFFERING, /* it announces the address until a successor begins */
 };
 
 /* The place of this node in the election, from the last to the first. */
 enum handover_role {
-    ROLE_BARRED,         /* it must not announce */
-    ROLE_ENDING,         /* it has no endpoint, and another node has */
-    ROLE_RETURNING,      /* it can serve, but does not count as alive yet, and another node can */
-    ROLE_ABLE,           /* it can serve, but others come first: its endpoints terminate, say */
-    ROLE_ELIGIBLE,       /* it is a candidate */
-    ROLE_RUNNER_UP,      /* it is the second candidate */
-    ROLE_ELECTED_PARTLY, /* for a Service on the address, and ROLE_ENDING for another one */
+    ROLE_BARRED, /* it must not announce */
+    ROLE_ENDING, /* it has no endpoint, and another node has one */
+    /* It can serve, but does not count as alive yet, and another node can serve. */
+    ROLE_RETURNING,
+    /* It can serve, but others come first, for example because its endpoints terminate. */
+    ROLE_ABLE,
+    ROLE_ELIGIBLE,  /* it is a candidate */
+    ROLE_RUNNER_UP, /* it is the second candidate */
+    /* It is elected for one Service on the address, and has ROLE_ENDING for another. */
+    ROLE_ELECTED_PARTLY,
     ROLE_ELECTED,
 };
 
 /* What keeps this node from serving, from the least to the most serious. */
 enum handover_obstacle {
     OBSTACLE_NONE,
-    OBSTACLE_PROXY_SILENT,  /* it does not answer at the health port */
-    OBSTACLE_PROXY_ASKED,   /* its first answer is pending */
-    OBSTACLE_PROXY_REFUSES, /* it reports "not ready" */
-    OBSTACLE_PROXY_STARTS,  /* it does not run yet; proxy_startup.h limits how long this lasts */
+    OBSTACLE_PROXY_SILENT,  /* the proxy does not answer at the health port */
+    OBSTACLE_PROXY_ASKED,   /* the proxy's first answer is pending */
+    OBSTACLE_PROXY_REFUSES, /* the proxy reports "not ready" */
+    /* The proxy does not run yet. proxy_startup.h limits how long this lasts. */
+    OBSTACLE_PROXY_STARTS,
     /* Another host or process has the address, or the probe is running. That host can be the
      * previous node, without its speaker (restart_wait.h). */
     OBSTACLE_IN_USE,
@@ -100,26 +104,34 @@ enum handover_others { OTHERS_NONE, OTHERS_ENDING, OTHERS_SERVE };
 /* The view of another node, compared with ours. */
 enum handover_age { VIEW_OLDER, VIEW_SAME, VIEW_NEWER };
 
-/* What this node concludes from its own objects. Nodes are decide_announcer_hash; 0: none. */
+/* The input of the state machine: what this node concludes from its own copy of the objects. A node
+ * is given as its decide_announcer_hash, and 0 means none. */
 struct handover_wish {
     enum handover_role role;
     enum handover_obstacle obstacle;
-    enum handover_others others; /* a presumption, until the others have replied */
+    enum handover_others others; /* an assumption, until the others have replied */
     uint32_t elected;            /* another node that should announce it */
     uint32_t predecessor;        /* the node that was elected before */
     uint32_t unfit;              /* `peer` or `predecessor`, if that node cannot serve */
     uint32_t home;               /* ANNOTATION_HOME, with steady placement */
-    unsigned backup_rank;        /* its turn after the second candidate, from 1; 0: none */
+    /* This node's turn as a backup after the second candidate, counted from 1. It is 0 for no
+     * turn. */
+    unsigned backup_rank;
     bool is_steady;
-    bool is_home_first; /* `home` is no edit: there was none, or no steady placement */
-    bool is_unwatched;  /* it has just become a backup, or the elected node is another */
-    bool is_new;        /* the Service has just got the address */
-    bool is_start;      /* this process has just started */
-    bool was_announced; /* by any node, this one included */
-    int64_t linger_ns;  /* how long OFFERING may last without an endpoint, or without messages */
+    /* `home` has just been set, and not edited. Before, there was no home or no steady
+     * placement. */
+    bool is_home_first;
+    /* This node has yet to check the elected node, because it has just become a backup or the
+     * elected node has changed. */
+    bool is_unwatched;
+    bool is_new;   /* the Service has just got the address */
+    bool is_start; /* this process has just started */
+    /* Some node has announced the address, which may be this one. */
+    bool was_announced;
+    int64_t linger_ns; /* how long OFFERING may last without an endpoint, or without messages */
 };
 
-/* What is the same for all addresses. */
+/* The input that is the same for all addresses. */
 struct handover_context {
     struct mono now;
     uint32_t self;
@@ -135,8 +147,8 @@ struct handover_fsm {
     enum handover_state state;
     bool is_exclusive; /* Layer 2: only one node may announce */
     struct mono since; /* start of OFFERING, or of the wait for the proxy */
-    struct mono due;   /* of the next message; unset: none */
-    unsigned tries;    /* messages so far */
+    struct mono due;   /* when the next message is due; unset: never */
+    unsigned tries;    /* the messages sent in this state */
 
     uint32_t peer; /* the other node that announces it, or did so last; 0: none */
     enum handover_stance peer_stance;
@@ -146,18 +158,23 @@ struct handover_fsm {
 
     uint32_t instead_of; /* the home for which this node stands in; 0: none */
     bool was_announced;
-    bool is_failover;       /* the node that had it has failed */
-    bool is_taking;         /* `peer` does not agree to the handover */
-    bool has_lost;          /* it does not take it from a node with the same view */
-    bool has_stepped_in;    /* it began without being elected */
-    bool is_contested;      /* hosts may have learned the hardware address of another node */
-    bool has_heard_elected; /* since it is contested, or OFFERING */
+    bool is_failover; /* the node that had the address has failed */
+    bool is_taking;   /* `peer` does not agree to the handover */
+    /* This node has given way or has just started, so it does not take the address from a node with
+     * the same view. */
+    bool has_lost;
+    bool has_stepped_in; /* this node began without being elected */
+    bool is_contested;   /* hosts may have learned the hardware address of another node */
+    /* The elected node has sent a statement since the contest or OFFERING began. */
+    bool has_heard_elected;
 };
 
 /* Statements to send, each with the stance after the event. Nodes are 0 for none. */
 struct handover_actions {
     uint32_t ask[2], tell[2];
-    uint32_t concede;  /* first tell it STANCE_ENDS: it learns that this node has announced */
+    /* A node that is first told STANCE_ENDS, so that it learns that this node has announced the
+     * address. */
+    uint32_t concede;
     bool asks_pending; /* ask the peers for which handover_fsm_is_pending */
     bool tells_all;
     bool repeats; /* send gratuitous frames */
@@ -168,10 +185,11 @@ struct handover_heard {
     uint32_t from;
     enum handover_stance stance;
     enum handover_age age;
-    uint16_t company, own_company; /* struct handover_header: theirs, and ours towards them */
+    /* The sizes of the sender's side and of ours in a recent partition (struct handover_header). */
+    uint16_t company, own_company;
 };
 
-/* `is_announced`: it starts as ACTIVE and elected. */
+/* With `is_announced`, the machine starts as ACTIVE and elected, and otherwise as IDLE. */
 struct handover_fsm handover_fsm_new(bool is_exclusive, bool is_announced);
 
 struct handover_actions handover_fsm_on_wish(struct handover_fsm *f,
@@ -193,18 +211,20 @@ struct handover_actions handover_fsm_on_peers(struct handover_fsm *f,
 struct handover_actions handover_fsm_tick(struct handover_fsm *f, const struct handover_context *c);
 struct mono handover_fsm_deadline(const struct handover_fsm *f, const struct handover_context *c);
 
-/* This node has begun: in READY, or if handover_fsm_may_follow. */
+/* Call it when this node starts to announce, in READY or if handover_fsm_may_follow allows it. */
 struct handover_actions handover_fsm_begin(struct handover_fsm *f,
                                            const struct handover_context *c);
 
 bool handover_fsm_announces(const struct handover_fsm *f);
-/* May it begin before READY, to join the other addresses of a Service on this node? */
+/* Whether the address may begin before READY, to join the other addresses of its Service on this
+ * node. */
 bool handover_fsm_may_follow(const struct handover_fsm *f);
-/* Another node keeps it, and has lagged behind this node's objects for about 2 s. */
+/* Whether another node keeps the address, and its view has lagged behind ours for about 2 s. */
 bool handover_fsm_is_kept_by_stale(const struct handover_fsm *f);
-/* It is READY because its wait has run out, though the proxy does not forward it. */
+/* Whether the state is READY only because the wait has run out, and the proxy does not forward the
+ * address yet. */
 bool handover_fsm_is_overdue(const struct handover_fsm *f);
-/* In WAITING or READY: the address was in service, and no node announces it. */
+/* Whether the address was in service, and no node announces it now. Valid in WAITING and READY. */
 bool handover_fsm_is_orphan(const struct handover_fsm *f);
 /* True if handover_fsm_new and the wish give the same behaviour, so that it need not be stored. */
 bool handover_fsm_is_at_rest(const struct handover_fsm *f);
@@ -213,7 +233,8 @@ enum handover_stance handover_fsm_stance(const struct handover_fsm *f, uint32_t 
 
 /* The index of a node in c->peers, or -1. */
 int handover_find_peer(const struct handover_context *c, uint32_t node);
-/* VIEW_SAME also if each has missed a change that the other has seen. */
+/* Compares the view of another node with ours. The result is also VIEW_SAME if each has missed a
+ * change that the other has seen. */
 enum handover_age handover_age_of(const struct handover_view *theirs,
                                   const struct handover_view *ours);
-const char *handover_state_name(enum handover_state state); /* "standby" */
+const char *handover_state_name(enum handover_state state); /* such as "standby" */

@@ -12,16 +12,20 @@
 /* How long after a partition the size of each side decides between two owners. */
 #define REGAINED_NS (10 * NS_PER_SEC)
 
-#define RESUMED_NS (1 * NS_PER_SEC) /* longer than the contest that an old frame begins */
+/* How long this node counts as just resumed. That outlasts the contest that an old gratuitous frame
+ * begins. */
+#define RESUMED_NS (1 * NS_PER_SEC)
 #define BACKLOG_NS (10 * NS_PER_MS) /* time that a resumed process needs to empty its socket */
 
 struct peer_entry {
     uint32_t id;
-    char *name;           /* owned */
-    struct mono regained; /* when it appeared; unset: before this node was running */
-    uint16_t company;     /* the number of nodes on our side until then */
-    bool is_untold;       /* see handover_peers_take_regained */
-    struct wr outbox;     /* a datagram that is being filled; its bytes are owned */
+    char *name; /* owned */
+    /* When the peer appeared. It is unset if that was before this node was running. */
+    struct mono regained;
+    uint16_t company; /* the number of nodes on our side until then */
+    /* It has not been told our addresses yet (handover_peers_take_regained). */
+    bool is_untold;
+    struct wr outbox; /* a datagram that is being filled; its bytes are owned */
 };
 
 struct handover_peers {
@@ -53,19 +57,21 @@ static bool has_resumed(const struct handover_peers *p, struct mono now, int64_t
            is_within(membership_self(p->options.membership).back, now, within_ns);
 }
 
-/* The peer stayed away for long after this node had heard others again. */
+/* Whether the peer stayed away for long after this node had heard others again. */
 static bool has_returned_later(const struct handover_peers *p, const struct peer_entry *e)
 {
     return mono_is_set(e->regained) &&
            mono_sub(e->regained, membership_self(p->options.membership).back) >= SELF_JUST_BACK_NS;
 }
 
-/* A node that was cut off or stopped need not have noticed that its peers were gone. */
+/* Returns the size of our side in a recent partition from that peer (handover_header.company). A
+ * node that was cut off or stopped counts as alone, because it may not have noticed that its peers
+ * were gone. */
 static uint16_t company_towards(const struct handover_peers *p, const struct peer_entry *e,
                                 struct mono now)
 {
-    /* The owner check ranks a node that is just back below one that returned earlier. With another
-     * order here, both could give the IP up. */
+    /* Rank a node that is just back below one that returned earlier, as the owner check does. With
+     * another order here, both could give the IP up. */
     if (has_resumed(p, now, REGAINED_NS) && !has_returned_later(p, e))
         return membership_self(p->options.membership).state == SELF_CONNECTED ? 1 : 0;
     if (is_within(e->regained, now, REGAINED_NS))
@@ -93,7 +99,7 @@ static void entries_free(struct peer_entry *entries, size_t count)
     free(entries);
 }
 
-/* The next table. */
+/* The new table of peers, while it is being built. */
 struct update {
     struct handover_peers *peers;
     struct peer_entry fresh; /* the values for a peer that appears */
@@ -134,7 +140,8 @@ static int by_id(const void *x, const void *y)
     return (a->id > b->id) - (a->id < b->id);
 }
 
-/* The nodes of the other side come back one by one, and do not count as ours. */
+/* Returns the number of nodes on our side of a partition. The nodes of the other side come back one
+ * by one, so those that have just returned do not count. */
 static uint16_t company_now(const struct handover_peers *p, struct mono now)
 {
     uint16_t least = p->count < UINT16_MAX ? (uint16_t)(p->count + 1) : UINT16_MAX;
@@ -165,7 +172,8 @@ bool handover_peers_update(struct handover_peers *p, struct mono now, bool is_ru
     p->ids = xreallocarray(p->ids, u.count + 1, sizeof(*p->ids));
     for (size_t i = 0; i < u.count; i++) {
         p->ids[i] = u.entries[i].id;
-        /* Statements of two nodes with the same number could not be told apart. */
+        /* Turn messages off if two nodes have the same number, because their statements could not
+         * be told apart. */
         if (p->ids[i] == p->self || (i > 0 && p->ids[i] == p->ids[i - 1]))
             u.has_messages = false;
     }
@@ -242,8 +250,11 @@ void handover_peers_send(struct handover_peers *p, uint32_t node,
     handover_write_statement(&e->outbox, statement);
 }
 
-/* A process that was stopped first reads what has arrived meanwhile. Questions are repeated. A node
- * that was only cut off has no backlog, and its peers tell it their IPs only once. */
+/*
+ * Whether this process was stopped and is still reading what has arrived meanwhile. Those
+ * statements are ignored, which is safe because questions are repeated. A node that was only cut
+ * off has no backlog. It must not ignore anything, because its peers tell it their IPs only once.
+ */
 static bool reads_backlog(const struct handover_peers *p)
 {
     return has_resumed(p, mono_now(), BACKLOG_NS) &&

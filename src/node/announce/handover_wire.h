@@ -24,10 +24,11 @@ enum handover_stance {
     STANCE_WANTS,  /* it is about to begin, or stands by */
     STANCE_ENDS,   /* it has no endpoint any more, and ends soon */
     STANCE_OFFERS, /* it ends when the receiver has begun */
-    STANCE_SHARES, /* it is elected, but cannot serve every Service on the address */
-    STANCE_KEEPS,  /* it is not elected, and does not leave the address to the receiver */
-    STANCE_OWNS,   /* it is elected */
-    STANCE_TAKES,  /* it is elected, and has begun because the previous node cannot serve */
+    /* It is elected, but cannot serve every Service on the address. */
+    STANCE_SHARES,
+    STANCE_KEEPS, /* it is not elected, and does not leave the address to the receiver */
+    STANCE_OWNS,  /* it is elected */
+    STANCE_TAKES, /* it is elected, and has begun because the previous node cannot serve */
 };
 
 /* Services, EndpointSlices, Nodes, IPAddressPools and L2Advertisements: the inputs of elections. */
@@ -43,8 +44,9 @@ enum { HANDOVER_COMPANY_ALL = UINT16_MAX };
 
 struct handover_header {
     uint32_t sender; /* decide_announcer_hash */
-    /* If the sender was apart from the receiver within the last seconds: the number of nodes on its
-     * side. It is 0 right after the sender was alone. Otherwise HANDOVER_COMPANY_ALL. */
+    /* The size of the sender's side of a partition, if it was apart from the receiver within the
+     * last seconds. It is 0 right after the sender was alone. Without a partition, it is
+     * HANDOVER_COMPANY_ALL. */
     uint16_t company;
     struct handover_view view;
 };
@@ -62,7 +64,7 @@ enum { HANDOVER_STATEMENT_MAX = 18 }; /* bytes */
 void handover_write_header(struct wr *w, const struct handover_header *h);
 void handover_write_statement(struct wr *w, const struct handover_statement *s);
 
-/* 0; -ENOMSG for another kind of message; -EBADMSG. */
+/* Returns 0, -ENOMSG for another kind of message, or -EBADMSG. */
 NODISCARD int handover_read_header(struct handover_header *ret, struct rd *r);
-/* 0 or -EBADMSG. */
+/* Returns 0 or -EBADMSG. */
 NODISCARD int handover_read_statement(struct handover_statement *ret, struct rd *r);

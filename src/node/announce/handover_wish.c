@@ -3,8 +3,10 @@
 
 #include "announce/moves.h"
 
-#define LINGER_MARGIN_NS (1 * NS_PER_SEC) /* beyond the successor's wait for its proxy */
-/* The others may not hear a node that they keep out, and then have replaced it long ago. */
+/* How much longer a node offers an address than its successor waits for the proxy. */
+#define LINGER_MARGIN_NS (1 * NS_PER_SEC)
+/* How long a node in hold-down waits for the elected node's reply. The others may not hear a node
+ * that they keep out, and have then replaced it long ago. */
 #define RETURNING_LINGER_NS (500 * NS_PER_MS)
 
 /* In a larger cluster, only the second and third candidates check that the first has begun. */
@@ -59,7 +61,8 @@ static enum handover_role role_of_fitness(enum l2_fitness fitness)
     return ROLE_BARRED;
 }
 
-/* See struct handover_wish. An election ranks only three nodes, so the others go by their index. */
+/* Returns this node's handover_wish.backup_rank. An election ranks only three nodes, so the others
+ * take turns by their index. */
 static unsigned backup_rank(const struct node_verdict *verdict)
 {
     const struct l2_verdict *v = &verdict->l2;
@@ -72,7 +75,8 @@ static unsigned backup_rank(const struct node_verdict *verdict)
                                                                      : 0;
 }
 
-/* A node that has yielded or is drained takes its turn after the first `turns` further backups. */
+/* Returns the backup rank of a node that has yielded or is drained. Its turn comes after the first
+ * `turns` further backups. */
 static unsigned last_backup_rank(const struct handover_question *q, size_t turns)
 {
     if (!q->has_controller || q->verdict->world->cfg->nodes.count > ALL_BACKUPS_NODES_MAX)
@@ -80,7 +84,9 @@ static unsigned last_backup_rank(const struct handover_question *q, size_t turns
     return 2 + (unsigned)turns + (unsigned)q->verdict->node;
 }
 
-/* Folders have no versions, so a further candidate could not tell that a node is stale. */
+/* Returns the backup rank for Layer 2. Without a controller there is none. The objects then come
+ * from a directory and have no versions, so a further candidate could not tell that a node is
+ * stale. */
 static unsigned l2_backup_rank(const struct handover_question *q, enum handover_role role)
 {
     const struct node_verdict *verdict = q->verdict;
@@ -91,7 +97,8 @@ static unsigned l2_backup_rank(const struct handover_question *q, enum handover_
     return role == ROLE_ELIGIBLE && q->has_controller ? backup_rank(verdict) : 0;
 }
 
-/* The roles below the second matter only to a node that has the address, or may get it. */
+/* Returns this node's role in the Layer 2 election. The roles below the second candidate are
+ * computed only for a node that has the address or may get it. Any other node is ROLE_BARRED. */
 static enum handover_role l2_role(const struct handover_question *q)
 {
     const struct node_verdict *verdict = q->verdict;
@@ -116,7 +123,7 @@ static enum handover_role l2_role(const struct handover_question *q)
     return may_hold || l2_backup_rank(q, role) > 0 ? role : ROLE_BARRED;
 }
 
-/* `node`, if it is alive and should not keep the address; else 0. */
+/* Returns `node` if it is alive and should not keep the address, or else 0. */
 static uint32_t unfit(const struct handover_question *q, uint32_t node)
 {
     const struct node_verdict *verdict = q->verdict;
@@ -137,7 +144,8 @@ static uint32_t unfit(const struct handover_question *q, uint32_t node)
                : 0;
 }
 
-/* A speaker of MetalLB does not go on answering for a node that waits. */
+/* Returns whether the previous node is assumed to go on announcing. A speaker of MetalLB does not
+ * go on answering for a node that waits. */
 static enum handover_others l2_others(const struct handover_question *q, uint32_t predecessor)
 {
     const struct l2_verdict *v = &q->verdict->l2;
@@ -180,7 +188,8 @@ static struct handover_wish l2_wish(const struct handover_question *q)
     w.is_unwatched = w.predecessor != w.elected || !s->is_runner_up;
     if (w.role != ROLE_ELECTED)
         return w;
-    /* A node that has just given way to `peer` still counts as announcing. */
+    /* Look for `peer` first, because a node that has just given way to it still counts as
+     * announcing. */
     peer = handover_peer_of(q->handover, s);
     if (peer == NULL && announced_by(s, ANNOUNCE_LAYER2))
         return w;

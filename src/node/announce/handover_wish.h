@@ -11,12 +11,13 @@ struct handover_question {
     const struct node_verdict *verdict;
     int64_t proxy_wait_ns; /* 0: no node waits for its proxy */
     bool is_start;         /* this process has just started */
-    bool is_routed;        /* by BGP, this node announces it, or did a moment ago */
-    bool is_unsure;        /* membership_is_unsure */
-    bool has_controller;   /* which writes ANNOTATION_HOME */
+    /* This node announces the Service by BGP, or did a moment ago. */
+    bool is_routed;
+    bool is_unsure;      /* membership_is_unsure */
+    bool has_controller; /* there is a controller, which writes ANNOTATION_HOME */
 };
 
-/* The wish for every address of the Service, without obstacles. */
+/* Returns the wish for every address of the Service. The caller adds the obstacles. */
 struct handover_wish handover_wish_of(const struct handover_question *q,
                                       enum announce_protocol protocol);
 
@@ -26,6 +27,6 @@ uint8_t handover_route_len(const struct node_verdict *verdict, struct ip ip);
 /* Does this node announce an address of the Service by Layer 2, perhaps for another Service? */
 bool handover_holds_any(const struct handover *h, const struct node_verdict *verdict);
 
-/* With a sharing key the election ignores the second family, which the elected node may lack. The
- * address then goes by the elections of the other Services on it. */
+/* Whether the elections of the other Services on this IP decide where it goes. With a sharing key,
+ * the election ignores the second IP family, so the elected node may be unable to answer for it. */
 bool handover_is_left_to_others(const struct node_verdict *verdict, struct ip ip);
