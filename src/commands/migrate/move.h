@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A move from another load balancer. A reader (kube_vip, cilium, external) fills in the Services,
- * pools, advertisements, peers and its own steps. adopt_from_services and adopt_from_pools make
- * them fit SteelLB's rules, and adopt_from_verify lets the planner judge the result.
+ * pools, advertisements, peers and its own steps. The move_fit_* functions make them fit SteelLB's
+ * rules, and move_verify lets the planner judge the result.
  *
  * Everything lives as long as the move: texts in its arena, JSON values by move_keep.
  */

@@ -49,7 +49,7 @@ typedef void (*kube_name_fn)(void *arg, const char *namespace, const char *name)
 struct kube_change {
     enum object_kind kind;
     const struct object *before, *after; /* `before` NULL: created; `after` NULL: deleted */
-    const char *json; /* `new` as the server sent it, without managedFields; NULL when deleted or
+    const char *json; /* `after` as the server sent it, without managedFields; NULL when deleted or
                          received as protobuf */
     size_t json_len;
 };
@@ -62,9 +62,9 @@ struct kube_watch_options {
     size_t selection_count;
     bool needs_latest; /* the first sets have every write that was confirmed before */
     /*
-     * Called after the store has changed. `old` and the bytes are valid during the call. An object
-     * that arrives again with the resource version that the store has is not reported. The handler
-     * must not change the store or free the watch.
+     * Called after the store has changed. `before` and the bytes are valid during the call. An
+     * object that arrives again with the resource version that the store has is not reported. The
+     * handler must not change the store or free the watch.
      */
     void (*changed)(void *arg, const struct kube_change *change);
     void (*synced)(void *arg); /* called once, when every needed selection is complete */
@@ -74,9 +74,9 @@ struct kube_watch_options {
     /*
      * For selections with is_unstored; may be NULL without them. Before a complete set arrives, the
      * caller must call `fn` with the name of each object of which it keeps data, so that deleted
-     * ones are detected. `changed` then reports every object with `old` NULL and a `new` that is
-     * valid during the call; a deletion has an `old` with only the names, and is also reported for
-     * objects that the caller never saw.
+     * ones are detected. `changed` then reports every object with `before` NULL and an `after` that
+     * is valid during the call; a deletion has a `before` with only the names, and is also reported
+     * for objects that the caller never saw.
      */
     void (*each_cached)(void *arg, enum object_kind kind, kube_name_fn fn, void *fn_arg);
     /*
