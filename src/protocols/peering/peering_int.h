@@ -20,7 +20,6 @@
 #include "net/routes.h"
 #include "peering/choice_fsm.h"
 #include "peering/peering.h"
-#include "peering/peering_routes.h"
 #include "peering/peering_share.h"
 #include "peering/ra.h"
 #include "rules/return_path.h"
@@ -121,6 +120,21 @@ struct vrf_id {
 struct late_route {
     struct route *route;
     struct mono at;
+};
+
+struct chain {
+    struct chain *next;
+};
+
+/*
+ * A hash table with chaining for records that begin with a struct chain. It needs only 12 to 16
+ * bytes for each record, which matters because there is one for each Service. The caller compares
+ * the records of a chain.
+ */
+struct chains {
+    struct chain **heads;                    /* NULL-terminated lists */
+    size_t size, count;                      /* of `heads`, a power of two or 0; of records */
+    uint64_t (*hash)(const struct chain *c); /* set by the caller */
 };
 
 /* The advertisements of holders, and the routes made of them (peering_routes.c). */

@@ -13,8 +13,6 @@
  * connections at the routers. So a change of the weight alone is sent a second later, combined with
  * any further changes.
  */
-#include "peering/peering_routes.h"
-
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
