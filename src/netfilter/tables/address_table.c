@@ -83,7 +83,9 @@
 enum {
     PING_ZONE = 21324,
     CLIENTS_MAX = 65535,
-    CLIENT_MS = 60000, /* then the proxy checks the client against the source ranges again */
+    /* How long a client stays in @clients. After that, the proxy checks it against the source
+     * ranges again. */
+    CLIENT_MS = 60000,
 };
 
 static const uint8_t protocols[] = {IPPROTO_TCP, IPPROTO_UDP, IPPROTO_SCTP};
@@ -154,7 +156,8 @@ static void draw_at_random(struct nft_batch *b, enum ip_family family, uint32_t 
 
 static void draw_by_client(struct nft_batch *b, enum ip_family family, uint32_t count)
 {
-    nft_hash_source(b, family, count, count); /* the seed differs between rules, not nodes */
+    /* Each rule has its own seed, the same on all nodes. */
+    nft_hash_source(b, family, count, count);
 }
 
 static void if_announced(struct nft_batch *b, enum ip_family family)
@@ -219,7 +222,8 @@ static void put_refusal(struct nft_batch *b, enum ip_family family)
         const bool is_tcp = protocols[i] == IPPROTO_TCP;
 
         nft_if_family(b, family);
-        /* An invalid packet of a connection that another rule translates must not end it. */
+        /* Refuse only new connections. An invalid packet must not end a connection that another
+         * rule translates. */
         nft_if_ct_bits(b, NFT_CT_STATE, is_new, is_new);
         nft_if_protocol(b, protocols[i]);
         if_announced(b, family);
@@ -326,7 +330,7 @@ static const struct {
     const char *name, *type;
     uint32_t hook;
     int32_t priority;
-    unsigned needs; /* enum address_feature */
+    unsigned needs; /* the enum address_feature that requires this chain */
     void (*put)(struct nft_batch *b, enum ip_family family);
 } chains[] = {
     {"zone", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_RAW, ADDRESS_PING, put_zone},

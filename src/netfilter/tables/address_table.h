@@ -16,6 +16,6 @@ struct mnl_socket;
 int address_table_create(struct mnl_socket *nl, const char *table, unsigned features,
                          uint32_t mark);
 void address_table_delete(struct mnl_socket *nl, const char *table);
-/* In one transaction. 0 or -errno. */
+/* Applies the changes in one transaction. Returns 0 or -errno. */
 int address_table_change(struct mnl_socket *nl, const char *table,
                          const struct address_change *changes, size_t count);

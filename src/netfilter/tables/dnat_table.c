@@ -41,8 +41,8 @@
 
 enum { BEFORE_PROXY = -10 }; /* added to the usual priority */
 
-/* Consecutive ports share their rules if the same endpoints serve them under the same numbers.
- * Rules for each of thousands of ports would take seconds to write. */
+/* A range of consecutive ports that share their rules, because the same endpoints serve them under
+ * the same numbers. Rules for each of thousands of ports would take seconds to write. */
 struct port_range {
     const struct dnat_rule *first;
     uint16_t last;
@@ -181,7 +181,7 @@ static bool extends(const struct port_range *range, const struct dnat_rule *next
     return true;
 }
 
-/* `ret` has room for `count` ranges. Returns their number. */
+/* Merges the rules into ranges, and returns their number. `ret` has room for `count` of them. */
 static size_t find_ranges(struct port_range *ret, const struct dnat_rule *all, size_t count)
 {
     size_t n = 0;
@@ -222,7 +222,8 @@ bool dnat_table_exists(const struct dnat_socket *s)
     return exists(s, s->table);
 }
 
-/* The chain registers the NAT hooks, and the rule turns connection tracking on. */
+/* Writes the restart table. Its chain registers the NAT hooks, and its rule turns connection
+ * tracking on. */
 static void fill_restart(struct nft_batch *b, const void *arg)
 {
     (void)arg;
@@ -264,7 +265,8 @@ int dnat_socket_open(struct dnat_socket *ret, const char *owner, struct err *err
     return 0;
 }
 
-/* Before Linux 5.12, the table outlives the socket. The parent of --respawn can still delete it. */
+/* Deletes the table explicitly, because before Linux 5.12 it outlives the socket. That needs
+ * NET_ADMIN, which the parent of --respawn still has. */
 void dnat_socket_close(struct dnat_socket *s)
 {
     if (s->nl != NULL && caps_has(CAP_NET_ADMIN))

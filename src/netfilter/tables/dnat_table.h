@@ -15,7 +15,7 @@
  * -EBUSY when another process with this owner runs.
  */
 NODISCARD int dnat_socket_open(struct dnat_socket *ret, const char *owner, struct err *err);
-void dnat_socket_close(struct dnat_socket *s); /* connections that exist go on */
+void dnat_socket_close(struct dnat_socket *s); /* open connections go on */
 
 /* Replaces all rules in one step; without rules, it deletes the table. Returns 0 or -errno. */
 int dnat_table_write(const struct dnat_socket *s, const struct dnat_rule *all, size_t count);

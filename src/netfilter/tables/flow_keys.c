@@ -10,8 +10,9 @@ const char *flow_keys_fields(const struct flow_keys *k)
     return k->has_ports ? "aapp" : "aa";
 }
 
-/* Each renewal leaves dead elements in the key's hash chain until the transaction ends. The kernel
- * rejects the transaction with EBUSY if a chain gets too long. */
+/* Removes the last key if the list already has it. Each renewal of a key leaves dead elements in
+ * its hash chain until the transaction ends, and the kernel rejects the transaction with EBUSY if a
+ * chain gets too long. */
 static void drop_last_if_repeated(struct flow_keys *k)
 {
     const size_t len = nft_fields_len(flow_keys_fields(k), k->family);
@@ -38,7 +39,8 @@ void flow_keys_add(struct flow_keys *k, struct flow_end from, struct flow_end to
     wr_u32(&k->bytes, (uint32_t)to.port << 16);
 }
 
-/* Adding an element that exists would not renew it, and deleting one that does not would fail. */
+/* Adds each element, deletes it, and adds it again unless it is to be deleted. Just adding an
+ * element that exists would not renew it, and just deleting one that does not exist would fail. */
 void flow_keys_put(struct nft_batch *b, const void *keys)
 {
     const struct flow_keys *k = keys;

@@ -11,10 +11,11 @@ struct flow_keys {
     struct wr bytes;
     const char *set;
     uint32_t timeout_ms; /* 0: delete them */
-    bool includes_syns;  /* for freeze_table.h */
+    bool includes_syns;  /* SYNs are dropped too (freeze_table.h) */
 };
 
 const char *flow_keys_fields(const struct flow_keys *k); /* as in struct nft_set */
-/* It skips a flow of the other family, and a key without ports that the list already has. */
+/* Adds the key of a flow. It skips a flow of the other family, and a key without ports that the
+ * list already has. */
 void flow_keys_add(struct flow_keys *k, struct flow_end from, struct flow_end to);
 void flow_keys_put(struct nft_batch *b, const void *keys); /* an nft_fill_fn */

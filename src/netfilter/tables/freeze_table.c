@@ -41,7 +41,8 @@ static void fill(struct nft_batch *b, const void *arg)
         nft_verdict(b, NF_ACCEPT);
 
         if (k->has_ports) {
-            if (!k->includes_syns) /* the entry node may use the port again */
+            /* Let SYNs pass, because the entry node may use the port again. */
+            if (!k->includes_syns)
                 relay_if_flags(b, TCP_SYN, 0);
             relay_load_tuple(b, k->family, IPPROTO_TCP);
         } else {
@@ -73,7 +74,7 @@ static void put_deletion(struct nft_batch *b, const void *arg)
     nft_begin(b, NFT_MSG_DELTABLE, 0);
 }
 
-/* Either table may be missing. */
+/* Deletes the tables of both IP families, either of which may be missing. */
 void freeze_table_delete(struct mnl_socket *nl, const char *owner, bool has_ports)
 {
     (void)nft_change_table(nl, name_of(owner, has_ports).s, NFPROTO_IPV4, put_deletion, NULL);

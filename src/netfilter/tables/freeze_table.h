@@ -13,6 +13,6 @@
 #include "requests/rules_wire.h"
 #include "tables/flow_keys.h"
 
-/* Sets the set and the timeout of the keys. Returns 0 or -errno. */
+/* Freezes the flows, and sets the `set` and `timeout_ms` of `k`. Returns 0 or -errno. */
 int freeze_table_add(struct mnl_socket *nl, const char *owner, struct flow_keys *k);
 void freeze_table_delete(struct mnl_socket *nl, const char *owner, bool has_ports);

@@ -4,6 +4,7 @@
 
 #include "requests/rules_wire.h"
 
-/* Each may take long, and needs NET_ADMIN. `spreads`: as with --forward=all. */
+/* Each fills in its part of `k`. They may take long, and need NET_ADMIN. `spreads` checks the rules
+ * of --forward=all. */
 void host_kernel_try_rules(struct host_kernel *k, bool spreads);
 void host_kernel_read_forwarding(struct host_kernel *k, bool firewall_accepts);

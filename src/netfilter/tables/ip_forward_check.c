@@ -21,7 +21,7 @@ enum { READ_BATCH = 16 };
 /* --- chains of nftables --- */
 
 struct chain {
-    struct rd table, name; /* in the message */
+    struct rd table, name; /* both point into the message */
     uint8_t family;
 };
 
@@ -81,7 +81,8 @@ static int check_chains(enum ip_family family, struct err *err)
         return 0;
     netlink_begin(&w, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETCHAIN, NLM_F_DUMP, &all_families,
                   sizeof(all_families));
-    (void)netlink_exchange(nl, &w, find_dropping_chain, &s); /* no firewall is seen then */
+    /* After an error, no firewall is seen. */
+    (void)netlink_exchange(nl, &w, find_dropping_chain, &s);
     return s.result;
 }
 
@@ -109,7 +110,7 @@ struct source {
     struct ip_forward_watch *watch;
     struct mnl_socket *nl; /* NULL: not available */
     bool is_nftables;
-    bool matters; /* an event of this batch does */
+    bool matters; /* an event of this batch may change the result */
     struct event readable;
 };
 
@@ -134,7 +135,8 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
     (void)fd;
     (void)what;
     s->matters = false;
-    if (netlink_receive(s->nl, READ_BATCH, on_event, s) < 0 || s->matters) /* lost events may too */
+    /* An error means that events were lost, which may have mattered too. */
+    if (netlink_receive(s->nl, READ_BATCH, on_event, s) < 0 || s->matters)
         s->watch->fn(s->watch->arg);
 }
 

@@ -9,9 +9,10 @@
 #include "base/macro.h"
 
 /*
- * 0, or -ENETUNREACH with the cause and its remedy. Rules are not evaluated: a chain whose policy
- * is drop is an obstacle, whatever it accepts, unless `firewall_accepts`. Firewalls are only seen
- * with the capability NET_ADMIN. Takes long if there are many thousand chains.
+ * Returns 0 if this host forwards packets, or else -ENETUNREACH with the cause and its remedy.
+ * Rules are not evaluated: unless `firewall_accepts`, a chain whose policy is drop is an obstacle,
+ * whatever it accepts. Firewalls are only seen with the capability NET_ADMIN. It takes long if
+ * there are many thousand chains.
  */
 NODISCARD int ip_forward_check(enum ip_family family, bool firewall_accepts, struct err *err);
 

@@ -22,7 +22,8 @@ _Static_assert(IPT_SO_GET_INFO == IP6T_SO_GET_INFO && IPT_SO_GET_ENTRIES == IP6T
                    sizeof(struct ipt_get_entries) == sizeof(struct ip6t_get_entries),
                "requests of iptables and ip6tables");
 
-/* A request for a table that does not exist would create it. */
+/* Whether the table exists. This is checked first, because a request for a missing table would
+ * create it. */
 static bool has_table(enum ip_family family)
 {
     FILE *f = fopen(family == IP_V4 ? "/proc/self/net/ip_tables_names"
@@ -74,7 +75,8 @@ bool iptables_legacy_drops_forwarded(enum ip_family family)
     return policy.verdict == -NF_DROP - 1;
 }
 
-/* Each such chain begins with a rule that contains its name. */
+/* Searches the bytes of all rules. That also finds a user-defined chain, because each begins with a
+ * rule that contains its name. */
 bool iptables_legacy_mentions(enum ip_family family, const char *text)
 {
     struct ipt_getinfo info = {.name = TABLE};

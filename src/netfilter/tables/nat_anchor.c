@@ -12,8 +12,8 @@
 #include <linux/netfilter_ipv4.h>
 #include <stdio.h>
 
-/* One NAT chain registers all NAT hooks of its family. A rule that mentions conntrack registers its
- * hooks, even if nothing jumps to the rule. */
+/* Writes two chains that change no packet. One NAT chain registers all NAT hooks of its family. A
+ * rule that mentions conntrack registers conntrack's hooks, even if nothing jumps to the rule. */
 static void fill(struct nft_batch *b, const void *arg)
 {
     (void)arg;
@@ -34,7 +34,7 @@ void nat_anchor_hold(struct nat_anchor *a, struct mnl_socket *nl, const char *ow
         return;
     (void)snprintf(name, sizeof(name), "steellb_nat_%08x", (uint32_t)hash_text(HASH_START, owner));
     r = nft_replace_owned_table(nl, name, nft_family(family), fill, NULL);
-    /* A rejected transaction is slow, so only passing errors lead to another attempt. With EPERM,
-     * the rules process of a killed predecessor has not ended yet. */
+    /* Try again only after a temporary error, because a rejected transaction is slow. EPERM is
+     * temporary: the rules process of a killed predecessor has not ended yet. */
     *is_settled = r == 0 || r == -EINVAL || r == -EOPNOTSUPP || r == -ENOENT;
 }

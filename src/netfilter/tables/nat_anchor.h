@@ -17,7 +17,8 @@ struct nat_anchor {
     bool is_settled[2]; /* for IPv4 and IPv6: the table exists, or the kernel cannot have it */
 };
 
-/* Adds the table unless that is settled. It lasts until `nl` is closed. Call it only for a family
- * in which kube-proxy has rules, because it would otherwise turn conntrack on. */
+/* Adds the table, unless it exists or the kernel cannot have it. It lasts until `nl` is closed.
+ * Call this only for a family in which kube-proxy has rules, because it would otherwise turn
+ * conntrack on. */
 void nat_anchor_hold(struct nat_anchor *a, struct mnl_socket *nl, const char *owner,
                      enum ip_family family);

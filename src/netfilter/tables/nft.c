@@ -228,7 +228,8 @@ static void add_table(struct nft_batch *b, uint32_t flags)
     nft_put_u32(b, NFTA_TABLE_FLAGS, flags);
 }
 
-/* A table can only be deleted if it exists, so it is made first. */
+/* Deletes the table whether or not it exists. It is created first, because deleting a missing table
+ * fails. */
 static void delete_table(struct nft_batch *b, uint32_t flags)
 {
     add_table(b, flags);
@@ -247,7 +248,8 @@ static void fill_replacement(struct nft_batch *b, const void *arg)
     const char *table = b->table;
     const struct nft_name owned = nft_owned_name(table);
 
-    delete_table(b, 0); /* a saved copy stays if nft or the kernel does not know owners */
+    /* Delete a copy from a saved ruleset, which stays if nft or the kernel does not know owners. */
+    delete_table(b, 0);
     b->table = owned.s;
     delete_table(b, r->flags);
     if (r->fill != NULL) {
@@ -304,7 +306,7 @@ int nft_take_over_table(struct mnl_socket *nl, const char *table, uint8_t family
     return r;
 }
 
-/* The kernel aborts a transaction that has no end. */
+/* Sends the transaction without its end, so the kernel checks it and then aborts it. */
 int nft_try_table(struct mnl_socket *nl, const char *table, uint8_t family, nft_fill_fn fill,
                   const void *arg)
 {

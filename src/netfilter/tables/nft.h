@@ -61,7 +61,7 @@ struct nft_element {
 
 void nft_add_elements(struct nft_batch *b, const char *set, const struct nft_element *all,
                       size_t count);
-/* NULL deletes all elements. */
+/* Deletes one element, or all of them if `e` is NULL. */
 void nft_delete_element(struct nft_batch *b, const char *set, const struct nft_element *e);
 
 struct nft_name {
@@ -69,9 +69,10 @@ struct nft_name {
 };
 
 /*
- * Appends a space. The kernel rejects a whole ruleset that names a table of another process, so a
- * firewall that was saved with "nft list ruleset" could not be reloaded. nft drops the space when
- * it reads the file. It then creates a separate table, which the kernel deletes when nft exits.
+ * Returns the kernel's name for an owned table, which is `table` with a space appended. The kernel
+ * rejects a whole ruleset that names a table of another process, so a firewall that was saved with
+ * "nft list ruleset" could not be reloaded. nft drops the space when it reads the file. It then
+ * creates a separate table, which the kernel deletes when nft exits.
  */
 struct nft_name nft_owned_name(const char *table);
 

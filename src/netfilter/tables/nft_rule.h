@@ -31,8 +31,10 @@ uint32_t nft_load_destination_port(struct nft_batch *b, uint32_t reg);
 /* The destination before any translation. */
 uint32_t nft_load_original_destination(struct nft_batch *b, uint32_t reg, enum ip_family family);
 uint32_t nft_load_original_port(struct nft_batch *b, uint32_t reg);
-uint32_t nft_load_original_flow(struct nft_batch *b, enum ip_family family); /* from NFT_KEY on */
-/* The result of these two is right only for a key of at most 4 bytes. */
+/* Loads the IPs and ports before any translation, starting at NFT_KEY. */
+uint32_t nft_load_original_flow(struct nft_batch *b, enum ip_family family);
+/* These two load a key of meta or ct. The register that they return is right only for a value of at
+ * most 4 bytes. */
 uint32_t nft_load_meta(struct nft_batch *b, uint32_t reg, uint32_t key);
 uint32_t nft_load_ct(struct nft_batch *b, uint32_t reg, uint32_t key);
 
@@ -65,10 +67,13 @@ void nft_if_ct_any(struct nft_batch *b, uint32_t key, uint32_t bits);
 void nft_if_ct_bits(struct nft_batch *b, uint32_t key, uint32_t mask, uint32_t value);
 
 void nft_store_meta(struct nft_batch *b, uint32_t key);
-void nft_store_result(struct nft_batch *b, uint32_t meta_key); /* of nft_if_in_map */
+/* Like nft_store_meta, for the value that nft_if_in_map has loaded. */
+void nft_store_result(struct nft_batch *b, uint32_t meta_key);
 void nft_store_ct(struct nft_batch *b, uint32_t key);
 /* `op` is NFT_DYNSET_OP_ADD, _UPDATE or _DELETE. The rule stops here if the set is full. */
 void nft_change_set(struct nft_batch *b, uint32_t op, const char *set);
-void nft_expire_in_set(struct nft_batch *b, const char *set, uint32_t ms); /* an update */
-/* Both arguments are registers. With `port` 0, the port stays. */
+/* Updates the element in NFT_KEY, so that it expires in `ms`. */
+void nft_expire_in_set(struct nft_batch *b, const char *set, uint32_t ms);
+/* Translates the destination. `address` and `port` are registers, and the port stays if `port` is
+ * 0. */
 void nft_dnat(struct nft_batch *b, enum ip_family family, uint32_t address, uint32_t port);

@@ -10,7 +10,7 @@
 /* Chains of the table "filter" that only one mode of kube-proxy has. */
 #define IPTABLES_CHAIN "KUBE-EXTERNAL-SERVICES"
 #define IPVS_CHAIN "KUBE-IPVS-FILTER"
-#define OLD_IPVS_CHAIN "KUBE-NODE-PORT" /* older releases lack the other one */
+#define OLD_IPVS_CHAIN "KUBE-NODE-PORT" /* older kube-proxy lacks IPVS_CHAIN */
 
 static int find_chain(struct mnl_socket *nl, enum ip_family family, const char *table,
                       const char *chain)
@@ -49,7 +49,8 @@ static void note_rule(void *arg, const struct nlmsghdr *rule)
     *(bool *)arg = true;
 }
 
-/* iptables-legacy can only be read a whole table at a time, and "nat" may be huge. */
+/* With iptables-legacy, this looks for a comment in the table "filter". That backend can only be
+ * read a whole table at a time, and "nat" may be huge. */
 bool node_proxy_has_synced(struct mnl_socket *nl, enum ip_family family)
 {
     struct nft_batch b = {.table = "nat", .family = nft_family(family)};
@@ -59,6 +60,6 @@ bool node_proxy_has_synced(struct mnl_socket *nl, enum ip_family family)
         return true;
     nft_begin(&b, NFT_MSG_GETRULE, NLM_F_DUMP);
     nft_put_text(&b, NFTA_RULE_CHAIN, "KUBE-SERVICES");
-    (void)nft_query(nl, &b, note_rule, &has_rule); /* the next round asks again */
+    (void)nft_query(nl, &b, note_rule, &has_rule); /* after an error, the next round asks again */
     return has_rule || iptables_legacy_mentions(family, "kubernetes forwarding conntrack");
 }

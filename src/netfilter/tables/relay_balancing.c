@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * nft cannot load a rule that has a hash in a key. The packet's priority therefore carries the
- * bucket, and then the peer's mark. Every path resets it, because it selects a queue.
+ * The rules keep the bucket, and then the peer's mark, in the packet's priority, because nft cannot
+ * load a rule that has a hash in a key. Every path resets the priority, because it selects a queue.
  *
- * In the map, the numbers of whole blocks follow those of the single buckets.
+ * The map has an element for each single bucket, or one for a whole block of buckets with the same
+ * target. The numbers of the blocks follow those of the single buckets.
  */
 #include "tables/relay_balancing.h"
 
@@ -88,7 +89,8 @@ void relay_balancing_put_sets(struct nft_batch *b, const struct relay_table *t)
         const struct nft_element e = {
             .key = key, .key_len = write_key(key, p).len, .timeout_ms = RELAY_LEASE_MS};
 
-        /* Two Services can claim a port for a moment. The kernel would reject the whole table. */
+        /* Skip a repeated port, for which the kernel would reject the whole table. Two Services can
+         * claim a port for a moment. */
         if (p->buckets == NULL || (p > t->ports && relay_port_cmp(p - 1, p) == 0))
             continue;
         nft_add_elements(b, BALANCED_SET, &e, 1);
@@ -172,7 +174,7 @@ static void put_find(struct nft_batch *b, const struct relay_table *t)
     nft_end(b);
 }
 
-/* Adds a rule, and begins the next one. */
+/* Adds a rule that looks up the bucket, and begins one that matches if a peer has that bucket. */
 static void if_bucket_is_remote(struct nft_batch *b)
 {
     nft_go(b, NFT_JUMP, "balance_find");
@@ -191,7 +193,8 @@ static void put_send(struct nft_batch *b, const struct relay_table *t)
     nft_verdict(b, NF_DROP);
 }
 
-/* A node drops a packet that comes back with its own source IP. So its probes stay here. */
+/* Sends a SYN to the peer that has its bucket, unless it comes from that peer. A node drops a
+ * packet that comes back with its own source IP, so its probes must stay here. */
 static void put_send_syn(struct nft_batch *b, const struct relay_table *t)
 {
     for (size_t i = 0; i < t->peers.awaited; i++) {
@@ -210,8 +213,9 @@ static void put_send_syn(struct nft_batch *b, const struct relay_table *t)
     nft_go(b, NFT_GOTO, "balance_send");
 }
 
-/* A client that reuses a port must not follow the learned flow of its earlier connection. The keys
- * need the packet's mark, so the new conntrack entry holds that meanwhile. */
+/* Deletes any learned flow with the SYN's ports, so that a client that reuses a port does not
+ * follow its earlier connection. The keys need the packet's mark, so the original mark is saved in
+ * the new conntrack entry meanwhile. */
 static void forget_flow(struct nft_batch *b, const struct relay_table *t)
 {
     nft_load_meta(b, NFT_KEY, NFT_META_MARK);
@@ -251,8 +255,9 @@ static void put_balance(struct nft_batch *b, const struct relay_table *t)
     nft_go(b, NFT_GOTO, "balance_send");
 }
 
-/* If a connection ends after its bucket has moved, its closed entry must go. It would hide a newer
- * connection with the same ports when the bucket returns. */
+/* Delivers a packet of our connection, and notes the IP for a sweep if the connection ends after
+ * its bucket has moved. The closed entry would otherwise hide a newer connection with the same
+ * ports when the bucket returns. */
 static void put_known(struct nft_batch *b, const struct relay_table *t)
 {
     relay_if_flags(b, TCP_FIN | TCP_RST, 0);

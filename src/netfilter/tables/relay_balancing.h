@@ -12,9 +12,11 @@
 #define RELAY_BUCKET_MAP "buckets"
 
 /* Each of these chains expects a packet that has matched relay_if_balanced. */
-#define RELAY_BALANCE_SYN_CHAIN "balance_syn"     /* a client's SYN */
-#define RELAY_BALANCE_CHAIN "balance"             /* its other packets; returns for our buckets */
-#define RELAY_BALANCE_KNOWN_CHAIN "balance_known" /* from a peer, and we have the connection */
+#define RELAY_BALANCE_SYN_CHAIN "balance_syn" /* for a client's SYN */
+/* For a client's other packets. It returns if the bucket belongs to this node. */
+#define RELAY_BALANCE_CHAIN "balance"
+/* For a packet from a peer whose connection this node has. */
+#define RELAY_BALANCE_KNOWN_CHAIN "balance_known"
 
 bool relay_has_balancing(const struct relay_table *t);
 

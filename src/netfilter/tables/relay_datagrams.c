@@ -16,12 +16,15 @@
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_conntrack_common.h>
 
-#define TOLD_SET "udp_told"           /* the flows of this node that its peers know */
-#define LEARNED_SET "udp_flows"       /* the flows of peers, each with the mark of its peer */
-#define ELSEWHERE_SET "udp_elsewhere" /* the same without a mark, to spare new flows a loop */
+#define TOLD_SET "udp_told"     /* the flows of this node that its peers know */
+#define LEARNED_SET "udp_flows" /* the flows of peers, each with the mark of its peer */
+/* The same flows without a mark, so that a new flow needs one lookup instead of one for each
+ * peer. */
+#define ELSEWHERE_SET "udp_elsewhere"
 
 enum {
-    FLOWS_MAX = 132096, /* the kernel sizes the empty set by the low 16 bits */
+    /* The low 16 bits are small, because the kernel sizes the empty set by them. */
+    FLOWS_MAX = 132096,
     TELL_MS = 30000,
     LEARNED_MS = TELL_MS + 120000, /* conntrack keeps an idle flow for two minutes */
     COPIES_PER_SECOND = 20000,
@@ -53,14 +56,16 @@ static void put_tell(struct nft_batch *b, const struct relay_table *t)
     if (peers == 0)
         return;
 
-    /* Conntrack assures a flow that has had a reply, and still has packets after 2 s. */
+    /* Tell only about flows that last. Conntrack marks a flow as assured if it has had a reply, and
+     * still has packets after 2 s. */
     nft_if_ct_bits(b, NFT_CT_STATUS, IPS_ASSURED, 0);
     nft_verdict(b, NF_ACCEPT);
 
     if_flow_in(b, t, TOLD_SET);
     nft_verdict(b, NF_ACCEPT);
 
-    /* A resolver may reuse its port, and is better off with a new Pod than with a pause. */
+    /* Skip DNS. A resolver may reuse its port, and is better off with a new Pod than with a
+     * pause. */
     nft_if_to_port(b, IPPROTO_UDP, DNS_PORT);
     nft_verdict(b, NF_ACCEPT);
 
@@ -107,7 +112,7 @@ static void put_learn(struct nft_batch *b, const struct relay_table *t)
     nft_verdict(b, NF_DROP);
 }
 
-/* For a flow that no peer keeps. */
+/* Steers or accepts a datagram whose flow no peer keeps. */
 static void put_new(struct nft_batch *b, const struct relay_table *t)
 {
     if (relay_has_steering(t))
@@ -115,15 +120,17 @@ static void put_new(struct nft_batch *b, const struct relay_table *t)
     nft_verdict(b, NF_ACCEPT);
 }
 
-/* Sending does not renew a flow. So it is forgotten if its packets do not reach the entry node. */
+/* Sends a client's datagram to the peer that has its flow. That does not renew the learned flow, so
+ * it is forgotten if its packets do not reach the entry node. */
 static void put_stray(struct nft_batch *b, const struct relay_table *t)
 {
     relay_load_tuple(b, t->family, IPPROTO_UDP);
     nft_if_not_in(b, ELSEWHERE_SET);
     nft_go(b, NFT_GOTO, "udp_new");
 
-    /* The kernel sets "don't fragment" in every IPv4 copy, and new kernels let no rule clear it. An
-     * overlay would then drop a large datagram, so its flow is better off with a new Pod. */
+    /* Treat a large datagram that may be fragmented as a new flow. The kernel sets "don't fragment"
+     * in every IPv4 copy, and new kernels let no rule clear it. An overlay would then drop the
+     * datagram, so its flow is better off with a new Pod. */
     if (t->family == IP_V4 && t->least_mtu < t->mtu) {
         nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_NETWORK_HEADER, FRAGMENT_AT, 2);
         nft_if_equal(b, &(uint16_t){0}, 2);
@@ -143,7 +150,8 @@ static void put_stray(struct nft_batch *b, const struct relay_table *t)
     nft_go(b, NFT_GOTO, "udp_new");
 }
 
-/* Another peer may have told of the same flow since. Each GONE removes one, so this cannot loop. */
+/* Forgets the flow at the peer that has replied GONE, and looks the flow up again, because another
+ * peer may have told of it since. Each GONE removes one element, so this cannot loop. */
 static void put_forget(struct nft_batch *b, const struct relay_table *t)
 {
     for (size_t i = 0; i < t->peers.count; i++) {
@@ -162,7 +170,7 @@ static void put_classify(struct nft_batch *b, const struct relay_table *t)
     relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
     nft_go(b, NFT_GOTO, "udp_stray");
 
-    /* The target of a steered flow is its entry node. */
+    /* Tell the peers about a flow that was steered here, because this node is its entry node. */
     if (relay_has_steering(t)) {
         nft_if_ct_any(b, NFT_CT_STATUS, IPS_CONFIRMED);
         relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_DONE);
@@ -208,6 +216,7 @@ void relay_datagrams_put(struct nft_batch *b, const struct relay_table *t)
 
     for (size_t i = 0; i < ARRAY_SIZE(sets); i++)
         nft_add_set(b, &sets[i], t->family);
-    nft_delete_element(b, TOLD_SET, NULL); /* there may be a new peer */
+    /* Tell about all flows again, because there may be a new peer. */
+    nft_delete_element(b, TOLD_SET, NULL);
     relay_put_chains(b, t, chains, ARRAY_SIZE(chains));
 }

@@ -15,7 +15,9 @@ enum {
     LAST_ACK_MS = 30000, /* conntrack's timeout after the second FIN; after a reset it is shorter */
     OPENED_MAX = 65540,  /* this also limits the lookups during a SYN flood */
     HANDSHAKE_MS = 400,
-    CLOSED_MS = 20, /* less than a jiffy would mean the timeout of the set */
+    /* How soon the element of a closed connection expires. A value below one jiffy would select the
+     * default timeout of the set. */
+    CLOSED_MS = 20,
     TCP_PSH = 8,
 };
 
@@ -25,7 +27,8 @@ static void set_label(struct nft_batch *b, uint32_t label)
     nft_store_ct(b, NFT_CT_LABELS);
 }
 
-/* For tcp_state_read. The chain ends here unless both sides have sent a FIN. */
+/* Labels the conntrack entry with the FINs that it has seen, for tcp_state_read. A FIN leaves the
+ * chain here unless both sides have sent one. */
 static void put_labels(struct nft_batch *b)
 {
     relay_if_flags(b, TCP_FIN, TCP_FIN);
@@ -63,7 +66,8 @@ void relay_opened_put_objects(struct nft_batch *b, const struct relay_table *t)
     nft_end(b);
 }
 
-/* The kernel evaluates all of these expressions inline. */
+/* Jumps to the closing chain for a TCP packet that is not a plain ACK, with or without PSH. Every
+ * packet passes this rule, so it uses only expressions that the kernel evaluates inline. */
 void relay_opened_put_closing(struct nft_batch *b, const struct relay_table *t)
 {
     nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_NETWORK_HEADER, t->family == IP_V4 ? 9 : 6, 1);

@@ -17,10 +17,10 @@
 #define RELAY_UNNOTED "unnoted" /* counts the SYNs for which the set was full */
 
 void relay_opened_put_objects(struct nft_batch *b, const struct relay_table *t);
-void relay_opened_put_closing(struct nft_batch *b,
-                              const struct relay_table *t); /* for all packets */
-void relay_opened_put_syn(struct nft_batch *b,
-                          const struct relay_table *t); /* for those to our IPs */
+/* Adds a rule that all packets must pass. */
+void relay_opened_put_closing(struct nft_batch *b, const struct relay_table *t);
+/* Adds the rules for a SYN to one of our IPs. */
+void relay_opened_put_syn(struct nft_batch *b, const struct relay_table *t);
 
 /* Reads the attributes of NFT_MSG_NEWSETELEM. For each connection that has had time for its
  * handshake, it appends a struct handoff_flow and the time of the SYN, in 8 bytes. Returns whether

@@ -20,7 +20,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SEND_BUFFER = 16 * RELAY_PEERS_MAX * RELAY_TEST_MAX }; /* one round on 16 full links */
+/* Room for the tests of one round on 16 links with the most peers. */
+enum { SEND_BUFFER = 16 * RELAY_PEERS_MAX * RELAY_TEST_MAX };
 #define BALANCE_RETRY_NS (10 * NS_PER_SEC)
 
 static void on_rule(void *arg, const struct nlmsghdr *nlh)
@@ -31,7 +32,8 @@ static void on_rule(void *arg, const struct nlmsghdr *nlh)
     *hash = hash_bytes(*hash, rule.pos, rule.left);
 }
 
-/* It changes when another program adds, replaces or deletes a rule. 0: the rules cannot be read. */
+/* Returns a hash of the table's rules in the kernel, or 0 if they cannot be read. It changes when
+ * another program adds, replaces or deletes a rule. */
 static uint64_t hash_rules(struct mnl_socket *nl, const struct relay_table *t)
 {
     struct nft_batch b = {.table = t->name, .family = nft_family(t->family)};
@@ -41,8 +43,8 @@ static uint64_t hash_rules(struct mnl_socket *nl, const struct relay_table *t)
     return nft_query(nl, &b, on_rule, &hash) < 0 || hash == HASH_START ? 0 : hash;
 }
 
-/* Rules that are up to date stay, because the kernel validates each new rule under a global lock.
- */
+/* Writes the table, or only renews its sets if the rules are up to date. Rewriting is avoided
+ * because the kernel validates each new rule under a global lock. */
 static int write_table(struct mnl_socket *nl, struct relay_round *round)
 {
     const struct relay_table *t = &round->table;
@@ -72,8 +74,9 @@ static void omit_balanced_ports(struct relay_table *t)
     t->port_count = count;
 }
 
-/* Balancing needs more of the kernel than the other rules, which must work without it. A rejected
- * transaction is slow, so not every write tries again. */
+/* Writes the table, without the balanced ports if the kernel rejects them. Balancing needs more of
+ * the kernel than the other rules, which must work without it. A rejected transaction is slow, so
+ * balancing is tried again only after BALANCE_RETRY_NS. */
 static int write_what_works(struct mnl_socket *nl, struct relay_round *round)
 {
     struct mono *retry_at = &round->memory.balance_retry_at;
@@ -130,7 +133,7 @@ static void on_buckets(void *arg, const struct nlmsghdr *nlh)
     relay_map_read(nft_attributes(nlh), on_bucket, arg);
 }
 
-/* It also sorts the ports. */
+/* Sorts the ports, and reads the kernel's current targets for those that keep theirs. */
 static void keep_targets(struct mnl_socket *nl, struct relay_table *t)
 {
     size_t i = 0;
@@ -215,7 +218,8 @@ static void read_opened(struct mnl_socket *nl, struct relay_round *round, struct
         read_counter(nl, b, RELAY_UNNOTED, &round->memory.unnoted);
 }
 
-/* A failed read counts as one lost test, and leaves the counters as they were. */
+/* Reads the test results, the counters and the sets that the speaker needs. A failed read counts as
+ * one lost test, and leaves the counters as they were. */
 static void read_table(struct mnl_socket *nl, struct relay_round *round)
 {
     const struct relay_table *t = &round->table;
@@ -301,7 +305,8 @@ static void delete_flows(struct nft_batch *b, const void *arg)
     }
 }
 
-/* A flow that still arrives here is learned again. The others must get no nudge. */
+/* Deletes the learned flows of withdrawn IPs, and those of peers with RELAY_FORGET, so that their
+ * clients get no nudge. A flow that still arrives here is learned again. */
 static void forget_flows(struct mnl_socket *nl, const struct relay_round *round)
 {
     const struct relay_table *t = &round->table;
@@ -317,9 +322,9 @@ static void forget_flows(struct mnl_socket *nl, const struct relay_round *round)
 
 /* --- sending --- */
 
-/* A peer with a smaller MTU must fail the test, or searches with full-size packets would end there.
- * The route has the MTU that counts, since a router advertisement can lower that of the interface.
- */
+/* Returns the size of a full test packet, which is the MTU of the route to the peer. A peer with a
+ * smaller MTU must fail the test, or searches with full-size packets would end there. The route's
+ * MTU counts because a router advertisement can set it below that of the interface. */
 static size_t full_size(const char *interface, struct ip peer)
 {
     const bool is_v4 = peer.family == IP_V4;
@@ -336,7 +341,7 @@ static size_t full_size(const char *interface, struct ip peer)
     return mtu >= RELAY_TEST_MIN && mtu < RELAY_TEST_MAX ? (size_t)mtu : RELAY_TEST_MAX;
 }
 
-/* A packet that cannot be sent is a failed test. */
+/* Sends one test packet. If that fails, the test simply fails too. */
 static void send_test(int fd, const struct relay_round *round, const struct relay_host *peer,
                       size_t size, enum relay_ttl ttl)
 {
@@ -399,7 +404,7 @@ void relay_nudge_send(int fd, const struct relay_flow *flow, const struct return
         if (way == NULL || !set_mark(fd, return_packet_mark(i, way->is_gateway)))
             continue;
         send_segment(fd, relay_nudge_write, flow, flow->client);
-        (void)set_mark(fd, 0); /* it has just worked */
+        (void)set_mark(fd, 0); /* cannot fail, since it has just worked */
     }
 }
 
@@ -438,7 +443,8 @@ int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet
     const uint64_t arrivals = m->traffic.arrivals;
     int r = 0;
 
-    /* The proxy's rules are missing for a while after a firewall has reloaded. */
+    /* Look for the proxy's rules, but remember that they have existed. They are missing for a while
+     * after a firewall has reloaded. */
     if (!round->memory.has_proxy || round->writes)
         r = node_proxy_find_rules(nl, round->table.family, &round->memory.has_ipvs);
     round->memory.has_proxy |= r == 0;
@@ -455,7 +461,8 @@ int relay_round_run(struct mnl_socket *nl, struct relay_round *round, int packet
     read_table(nl, round);
     if (!round->has_table)
         return 0;
-    /* The qdisc can change at any time. A rejected transaction is too slow for every round. */
+    /* Update the table for fq whenever there is traffic, because the qdisc can change at any time.
+     * After a failure, wait for the next write, because a rejected transaction is slow. */
     if (round->writes || (m->traffic.arrivals != arrivals && !m->drops_copies))
         m->drops_copies = restamp_table_update(nl, round->table.name, round->table.interface) < 0;
     for (size_t i = 0; i < round->table.peers.count; i++) {

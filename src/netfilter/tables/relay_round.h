@@ -8,9 +8,10 @@
 /* Opens the socket for the tests, which receives nothing. Needs NET_RAW. Returns -1 on failure. */
 int relay_round_open_socket(void);
 
-/* A socket for the two functions below. Returns -1 on failure. */
+/* Opens a socket for the two functions below. Returns -1 on failure. */
 int relay_nudge_open(enum ip_family family);
-/* The way of the connection is unknown, so this tries the main table and each way for its IP. */
+/* Sends a nudge to the client. The connection's return path is unknown, so it sends one through the
+ * main routing table and one through each return path of the Service's IP. */
 void relay_nudge_send(int fd, const struct relay_flow *flow, const struct return_wish *returns);
 void relay_challenge_send(int fd, const struct relay_flow *flow);
 

@@ -51,7 +51,7 @@ void relay_if_ttl(struct nft_batch *b, uint32_t op, uint8_t ttl)
 
 void relay_if_length(struct nft_batch *b, uint32_t op, uint16_t length)
 {
-    const bool is_v4 = b->family == NFPROTO_IPV4; /* IPv6 does not count its header */
+    const bool is_v4 = b->family == NFPROTO_IPV4; /* the length field of IPv6 omits the header */
 
     nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_NETWORK_HEADER, is_v4 ? 2 : 4, 2);
     nft_if(b, op, &(uint16_t){htons(is_v4 ? length : (uint16_t)(length - 40))}, 2);
@@ -79,7 +79,8 @@ void relay_note_moved(struct nft_batch *b, const struct relay_table *t)
     nft_change_set(b, NFT_DYNSET_OP_UPDATE, RELAY_MOVED_SET);
 }
 
-/* Writes NFT_KEY into the packet. Some network cards discard a frame with a wrong checksum. */
+/* Writes NFT_KEY into the packet, and updates the checksum, because some network cards discard a
+ * frame with a wrong one. */
 static void store(struct nft_batch *b, uint32_t base, uint32_t offset, uint32_t len)
 {
     nft_open(b, "payload");

@@ -19,18 +19,22 @@ void relay_if_length(struct nft_batch *b, uint32_t op, uint16_t length);
 void relay_if_flags(struct nft_batch *b, uint8_t mask, uint8_t value);
 
 void relay_count_in(struct nft_batch *b, const char *counter);
-void relay_note_moved(struct nft_batch *b, const struct relay_table *t); /* RELAY_MOVED_SET */
+/* Adds the packet's destination to RELAY_MOVED_SET. */
+void relay_note_moved(struct nft_batch *b, const struct relay_table *t);
 void relay_set_ttl(struct nft_batch *b, uint8_t ttl);
-/* Leaves the TCP checksum wrong, so the packet must be dropped. */
+/* Changes the destination IP. That leaves the TCP checksum wrong, so the packet must be dropped. */
 void relay_set_destination(struct nft_batch *b, struct ip ip);
-/* Doing it twice restores the packet. */
+/* Inverts the bits of the destination port. Doing it twice restores the packet. */
 void relay_invert_port(struct nft_batch *b);
-/* Sets the meaning of the next copy. "dup" subtracts one from the TTL. */
+/* Sets the message type of the next copy. The TTL is set one higher, because "dup" subtracts
+ * one. */
 void relay_say(struct nft_batch *b, enum relay_ttl meaning);
-/* The copy leaves where the packet arrived, even if the best route to the peer is another one. */
+/* Sends a copy of the packet to the peer. It leaves where the packet arrived, even if the best
+ * route to the peer is another one. */
 void relay_copy_to(struct nft_batch *b, const struct relay_table *t, const struct relay_host *peer);
 
-/* Does not depend on the order of the peers, so that learned flows stay valid. */
+/* Returns the packet mark that stands for the peer in sets. It depends on the peer's IP and not on
+ * its position, so that learned flows stay valid. */
 uint32_t relay_mark_of(const struct relay_host *peer);
 void relay_set_mark(struct nft_batch *b, uint32_t mark);
 /* Loads a key of @flows. The mark carries the peer, because nft cannot list a constant in a key.
@@ -38,10 +42,11 @@ void relay_set_mark(struct nft_batch *b, uint32_t mark);
 void relay_load_flow_at(struct nft_batch *b, const struct relay_table *t,
                         const struct relay_host *peer);
 
-/* These end the rule. */
+/* The next four functions end the rule. */
 void relay_finish(struct nft_batch *b); /* delivers the packet here */
 void relay_bounce(struct nft_batch *b, enum relay_ttl question, enum relay_ttl answer);
-/* The mark must be that of the peer. The first one keeps the meaning that relay_say has set. */
+/* Both send a copy to the peer and drop the packet, whose mark must be that of the peer. The first
+ * keeps the message type that relay_say has set, and the second sends DIRECT. */
 void relay_send(struct nft_batch *b, const struct relay_table *t, const struct relay_host *peer,
                 bool is_counted);
 void relay_send_direct(struct nft_batch *b, const struct relay_table *t,
@@ -52,6 +57,6 @@ struct relay_chain {
     void (*put)(struct nft_batch *b, const struct relay_table *t);
 };
 
-/* Each chain may lead only to those before it. */
+/* Adds the chains in their order. Each may lead only to those before it. */
 void relay_put_chains(struct nft_batch *b, const struct relay_table *t,
                       const struct relay_chain *all, size_t count);

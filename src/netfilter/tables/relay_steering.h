@@ -22,11 +22,13 @@ static inline bool relay_has_steering(const struct relay_table *t)
 void relay_steering_put_sets(struct nft_batch *b, const struct relay_table *t);
 void relay_steering_put_chain(struct nft_batch *b, const struct relay_table *t);
 
-/* Ends a rule, and matches only the ports that this node steers. */
+/* Ends a rule with a match for the ports that this node steers, and sends the packet to their
+ * target. */
 void relay_steer(struct nft_batch *b, const struct relay_table *t, enum relay_ttl meaning);
-void relay_if_shared(struct nft_batch *b, const struct relay_table *t); /* any node may steer it */
+/* Matches the ports that any node may steer. */
+void relay_if_shared(struct nft_batch *b, const struct relay_table *t);
 
-/* Takes a key of RELAY_TARGET_SET, and applies it to the port if that `keeps` its target. The ports
- * must be sorted with relay_port_cmp. */
+/* Makes the target in a key of RELAY_TARGET_SET that of its port, if the port `keeps` its target.
+ * The ports must be sorted with relay_port_cmp. */
 void relay_steering_keep(struct relay_table *t, struct rd key);
 int relay_port_cmp(const void *a, const void *b);

@@ -1,9 +1,48 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Start reading at put_arriving. Each paragraph of a chain's function is one rule.
+ * The rules of connection forwarding. This is a map of the chains, in which each one leads to those
+ * that are indented below it. The words in capitals are the message types of enum relay_ttl.
  *
- * The table has no owner, so it outlives the speaker. No packet gets past the first chain once the
- * elements of @addresses have expired.
+ * arriving               every packet, after conntrack and before destination NAT
+ *   closing              notes FINs and resets (relay_opened.c), and returns
+ *   inspect              packets with a low TTL or without an established connection, and UDP
+ *     test               answers the test packets of peers, and records the results of ours
+ *     reopen             copies a SYN to the peer on which its ports have just closed
+ *     udp_known          a client's datagram of a flow that this node has; leads to udp_tell
+ *     udp_classify       other datagrams; leads to the other udp_ chains (relay_datagrams.c)
+ *     classify           TCP without SYN, and ICMP errors; leads to the next two groups
+ *
+ * On the node that receives a packet from the client:
+ *
+ * stray                  a client's packet: sends DIRECT to the peer of a learned flow
+ *   guess                sends DIRECT to a peer that recently had a flow of this IP
+ *     ask_first          sends ASK to the first peer; without peers, goes to nobody
+ *       excess           drops packets above the rate limit; after a peer's loss, goes to nobody
+ * ask_next               MISS: sends ASK to the next peer, if there is one
+ *   nobody               leaves the packet to the proxy, or drops it during a hold
+ * learn                  FOUND: remembers which peer has the flow
+ * forget                 GONE: forgets the flow, and goes to guess
+ *
+ * On the node that is asked:
+ *
+ * deliver                it has the connection: accepts the packet, and answers ASK with FOUND
+ * doubt                  the packet is invalid here: drops it, or returns after DOUBT_MS
+ * bounce                 it lacks the connection: answers MISS or GONE, and drops the packet
+ *   copy_back            sends a copy to the sender, also for deliver and the tests
+ *
+ * Some tables have further chains:
+ *
+ * steer                  sends a shared port to its target (relay_steering.c)
+ * balance, balance_*     send a balanced port to its bucket's node (relay_balancing.c)
+ * unserved               after destination NAT, returns a balanced SYN that found no Pod
+ * before_ipvs,           hide outgoing copies from IPVS
+ * after_ipvs
+ *
+ * Most chains are written by the function put_NAME, in which each paragraph is one rule. Start
+ * reading at put_arriving.
+ *
+ * The table has no owner, so it outlives the speaker. It forwards nothing once the elements of
+ * @addresses have expired.
  *
  * The output of `nft list ruleset` must load again, even early in a boot. So interfaces appear only
  * as strings, and flows are in sets: nft 1.0.6 aborts on a map whose key is an IPv6 flow.
@@ -27,16 +66,20 @@
 #include <stdio.h>
 
 enum {
-    FLOWS_MAX = 263168, /* the kernel sizes the empty set by the low 16 bits */
+    /* The low 16 bits are small, because the kernel sizes the empty set by them. */
+    FLOWS_MAX = 263168,
     FLOW_IDLE_MS = 900000,
     SMALL_SET_MAX = 65540,
     LIKELY_MS = 10000,
     FITS_MS = 500,
     DOUBT_MS = 2000,
-    ENDED_MS = 30000, /* the peer has swept its closed entries by then */
+    /* How long a flow stays in @ended. The peer has swept its closed entries by then. */
+    ENDED_MS = 30000,
     DOUBT_KEPT_MS = 60000,
-    NEWS_MS = 3000,                         /* the speaker reads these sets at least every 2 s */
-    TEST_LEASE_MS = RELAY_LEASE_MS - 10000, /* peers must stop asking before the rules expire */
+    /* The timeout of @used and @moved, which the speaker reads at least every 2 s. */
+    NEWS_MS = 3000,
+    /* Tests fail a little before the rules expire, so that peers stop asking in time. */
+    TEST_LEASE_MS = RELAY_LEASE_MS - 10000,
     ASKS_PER_SECOND = 20000,
     GUESS_BURST = 5 * ASKS_PER_SECOND,
 };
@@ -107,7 +150,8 @@ static bool has_udp(const struct relay_table *t)
     return t->forwards_udp && !t->has_ipvs;
 }
 
-/* For the packets of known UDP flows, other than those from peers. */
+/* Passes a client's datagram of a known flow to RELAY_TELL_CHAIN, if it is for one of our IPs and
+ * has arrived on this link. */
 static void put_known(struct nft_batch *b, const struct relay_table *t)
 {
     nft_load_destination(b, NFT_KEY, t->family);
@@ -119,9 +163,12 @@ static void put_known(struct nft_batch *b, const struct relay_table *t)
     nft_go(b, NFT_GOTO, RELAY_TELL_CHAIN);
 }
 
-/* Runs after connection tracking and before destination NAT. Every packet of the node passes these
- * rules, so they use only expressions that the kernel evaluates inline: a comparison by order, or
- * a verdict for the common case, would each cost a percent of the throughput. */
+/*
+ * The base chain, which picks the packets that need a closer look. It runs after connection
+ * tracking and before destination NAT. Every packet of the node passes these rules, so they use
+ * only expressions that the kernel evaluates inline. A comparison by order, or a verdict for the
+ * common case, would each cost a percent of the throughput.
+ */
 static void put_arriving(struct nft_batch *b, const struct relay_table *t)
 {
     const bool is_v4 = t->family == IP_V4;
@@ -146,8 +193,9 @@ static void put_arriving(struct nft_batch *b, const struct relay_table *t)
     }
 }
 
-/* An entry without a reply proves nothing. Conntrack creates one for any stray ACK, also while the
- * proxy still sends it to a Pod that is gone, or whose node is silent. */
+/* Matches a packet whose connection this node has, which means that its conntrack entry has had a
+ * reply. An entry without one proves nothing. Conntrack creates one for any stray ACK, also while
+ * the proxy still sends it to a Pod that is gone, or whose node is silent. */
 static void if_ours(struct nft_batch *b)
 {
     nft_if_ct_any(b, NFT_CT_STATUS, IPS_SEEN_REPLY);
@@ -168,7 +216,8 @@ static void put_tracked(struct nft_batch *b, const struct relay_table *t)
         nft_go(b, NFT_GOTO, "udp_known");
     }
 
-    /* This rule omits the state "related", because a peer may need an ICMP error. */
+    /* Accept a client's tracked packets other than TCP. The state "related" is left out, because a
+     * peer may need an ICMP error. */
     if_tracked_from_client(b);
     nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_BIT(IP_CT_ESTABLISHED) | NF_CT_STATE_BIT(IP_CT_NEW));
     nft_load_meta(b, NFT_KEY, NFT_META_L4PROTO);
@@ -190,7 +239,8 @@ static void put_inspect(struct nft_batch *b, const struct relay_table *t)
 
     put_tracked(b, t);
 
-    /* A packet stays on its link, so it meets the same firewall zone, MTU and reverse path. */
+    /* Ignore other interfaces. A forwarded packet stays on its link, so that it meets the same
+     * firewall zone, MTU and reverse path. */
     nft_load_meta(b, NFT_KEY, NFT_META_IIFNAME);
     nft_if(b, NFT_CMP_NEQ, t->interface, IFNAMSIZ);
     nft_verdict(b, NF_ACCEPT);
@@ -203,12 +253,13 @@ static void put_inspect(struct nft_batch *b, const struct relay_table *t)
     nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_UNTRACKED_BIT);
     nft_verdict(b, NF_ACCEPT);
 
-    /* The test source is in @addresses, so tests fail when the lease has expired. */
+    /* Recognize test packets. Their source must be in @addresses, so that tests fail when the lease
+     * has expired. */
     nft_load_source(b, NFT_KEY, t->family);
     nft_if_ip(b, relay_test_source(t->family));
     nft_load_source(b, NFT_KEY, t->family);
     nft_if_in(b, "addresses");
-    nft_if_to_port(b, IPPROTO_TCP, RELAY_TEST_PORT); /* a real host may have that IP */
+    nft_if_to_port(b, IPPROTO_TCP, RELAY_TEST_PORT); /* a real host may have the test source */
     nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
     nft_go(b, NFT_GOTO, "test");
 
@@ -220,7 +271,8 @@ static void put_inspect(struct nft_batch *b, const struct relay_table *t)
     relay_if_flags(b, TCP_SYN, 0);
     nft_go(b, NFT_GOTO, "classify");
 
-    /* This SYN comes from put_reopen, and conntrack has already done its work. */
+    /* Drop the copy of a SYN that a peer's put_reopen has sent. Conntrack has already deleted the
+     * closed entry. */
     relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
     nft_if_protocol(b, IPPROTO_TCP);
     relay_load_mac(b, RELAY_SENDER);
@@ -230,7 +282,8 @@ static void put_inspect(struct nft_batch *b, const struct relay_table *t)
     relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
     relay_load_flow(b, t);
     nft_if_in(b, "ended");
-    nft_load_meta(b, NFT_KEY, NFT_META_MARK); /* another program's mark would be lost */
+    /* Skip a packet that another program has marked, because "reopen" would erase the mark. */
+    nft_load_meta(b, NFT_KEY, NFT_META_MARK);
     nft_if_equal(b, &(uint32_t){0}, sizeof(uint32_t));
     nft_go(b, NFT_JUMP, "reopen");
 
@@ -254,15 +307,16 @@ static void put_inspect(struct nft_batch *b, const struct relay_table *t)
     if (t->notes_opened)
         relay_opened_put_syn(b, t);
 
-    /* IPv4's "destination unreachable"; IPv6's, and its "packet too big". */
+    /* Classify ICMP errors too: "destination unreachable", and for IPv6 also "packet too big". */
     nft_if_protocol(b, is_v4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);
     nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_TRANSPORT_HEADER, 0, 1);
     nft_if(b, is_v4 ? NFT_CMP_EQ : NFT_CMP_LTE, &(uint8_t){is_v4 ? 3 : 2}, 1);
     nft_go(b, NFT_GOTO, "classify");
 }
 
-/* Runs after destination NAT. Our proxy has no Pod for this SYN yet, or no longer. It returns to
- * the sender with a TTL below RELAY_TTL_DONE, so a Pod there takes it, and it cannot loop. */
+/* Returns a balanced SYN to the peer that sent it, if our proxy has no Pod for it yet, or no
+ * longer. The chain runs after destination NAT. The copy has a TTL below RELAY_TTL_DONE, so a Pod
+ * of the sender takes it, and it cannot loop. */
 static void put_unserved(struct nft_batch *b, const struct relay_table *t)
 {
     relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_DONE);
@@ -277,16 +331,20 @@ static void put_unserved(struct nft_batch *b, const struct relay_table *t)
 
 static void put_invalid(struct nft_batch *b, const struct relay_table *t)
 {
-    /* A packet outside the TCP window looks unknown. If we said so, the asking node would reset a
-     * healthy connection. But a FIN or a reset is also invalid if it belongs to a later connection
-     * on another node, and only a node with IPVS would answer a FIN. */
+    /*
+     * Doubt an invalid packet of a connection that we have served. A packet outside the TCP window
+     * looks unknown, and if we said so, the asking node would reset a healthy connection. A reset
+     * or a FIN is exempt, because it is also invalid if it belongs to a later connection on another
+     * node. With IPVS a FIN is doubted too, because only such a node would answer it.
+     */
     nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
     relay_if_flags(b, t->has_ipvs ? TCP_RST : TCP_RST | TCP_FIN, 0);
     relay_load_flow(b, t);
     nft_if_in(b, RELAY_SERVED_SET);
     nft_go(b, NFT_JUMP, "doubt");
 
-    /* The same for the first packet after a move. An ACK of an unknown connection would be new. */
+    /* Also doubt an invalid ACK that is the first packet after a move. Conntrack would treat the
+     * ACK of an unknown connection as new, so we must have an entry. */
     if (t->adopts_connections) {
         nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_INVALID_BIT);
         relay_if_flags(b, TCP_FIN | TCP_RST | TCP_ACK, TCP_ACK);
@@ -299,8 +357,8 @@ static void put_classify(struct nft_batch *b, const struct relay_table *t)
     relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
     nft_go(b, NFT_GOTO, "stray");
 
-    /* A peer has routed this packet after its own search, so it has lost its proxy's rules. Our
-     * proxy would reset a connection that is about to be adopted. */
+    /* Drop an unknown packet that a peer has routed here after its own search. That peer has lost
+     * its proxy's rules, and our proxy would reset a connection that is about to be adopted. */
     relay_if_ttl(b, NFT_CMP_LT, RELAY_TTL_DONE);
     nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_BIT(IP_CT_NEW));
     relay_load_mac(b, RELAY_SENDER);
@@ -310,12 +368,13 @@ static void put_classify(struct nft_batch *b, const struct relay_table *t)
     relay_if_ttl(b, NFT_CMP_LTE, RELAY_TTL_DONE);
     nft_verdict(b, NF_ACCEPT);
 
-    /* Clients can choose their TTL, so it has a meaning only in a frame from a peer. */
+    /* Deliver the packet if it is not from a peer. Clients can choose their TTL, so it has a
+     * meaning only in a peer's frame. */
     relay_load_mac(b, RELAY_SENDER);
     nft_if_not_in(b, "peers");
     relay_finish(b);
 
-    /* Steered connections are no news, and would fill the sets of "deliver". */
+    /* Skip "deliver" for steered connections. They have not moved, and would fill its sets. */
     if (relay_has_steering(t)) {
         if_ours(b);
         relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_DIRECT);
@@ -350,11 +409,12 @@ static void put_classify(struct nft_batch *b, const struct relay_table *t)
     relay_finish(b);
 }
 
-/* A test packet makes two round trips, so that the rules of both nodes send and receive it. */
+/* Answers test packets, and records a peer in RELAY_ECHO_SET when our own test is complete. A test
+ * packet makes two round trips, so that the rules of both nodes send and receive it. */
 static void put_test(struct nft_batch *b, const struct relay_table *t)
 {
-    /* A copy cannot exceed a cached path MTU, so a large test only admits the small one after it.
-     */
+    /* Note that a large test has fit, and return the small one that follows it instead. A copy of
+     * the large one could not exceed a cached path MTU. */
     relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_ASK);
     relay_if_flags(b, TCP_ACK, TCP_ACK);
     relay_if_length(b, NFT_CMP_LTE, t->mtu);
@@ -370,7 +430,7 @@ static void put_test(struct nft_batch *b, const struct relay_table *t)
     relay_bounce(b, RELAY_TTL_MISS, RELAY_TTL_DIRECT);
     relay_bounce(b, RELAY_TTL_DIRECT, RELAY_TTL_GONE);
 
-    /* This test belongs to the table of another installation. */
+    /* Pass on a test result that belongs to the table of another installation. */
     relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
     nft_load_destination(b, NFT_KEY, t->family);
     nft_if_not_in(b, "addresses");
@@ -379,7 +439,8 @@ static void put_test(struct nft_batch *b, const struct relay_table *t)
     for (size_t i = 0; i < t->peers.count; i++) {
         relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_GONE);
         relay_if_from(b, &t->peers.hosts[i]);
-        relay_set_destination(b, t->peers.hosts[i].ip); /* nft cannot list a constant in a key */
+        /* Put the peer's IP into the packet, because nft cannot list a constant in a key. */
+        relay_set_destination(b, t->peers.hosts[i].ip);
         nft_load_destination(
             b, nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_LL_HEADER, RELAY_SENDER, MAC_LEN),
             t->family);
@@ -388,15 +449,17 @@ static void put_test(struct nft_batch *b, const struct relay_table *t)
     }
     nft_verdict(b, NF_DROP);
 
-    /* No packet gets here. The rule reveals a missing kernel module before there is a peer. */
+    /* No packet reaches this rule. It makes the write fail for a missing kernel module even before
+     * there is a peer. */
     if (t->peers.count == 0)
         ask(b, t, &(struct relay_host){.ip = relay_test_source(t->family)});
 }
 
 /* --- chains of the node that receives a packet from the client --- */
 
-/* A client reuses the port of a connection that has just closed on a peer. That entry could capture
- * the new connection after the next move, but a copy of the SYN makes conntrack delete it. */
+/* Sends a copy of a SYN to the peer on which a connection with the same ports has just closed. The
+ * copy makes conntrack delete the closed entry there, which could otherwise capture the new
+ * connection after the next move. */
 static void put_reopen(struct nft_batch *b, const struct relay_table *t)
 {
     for (size_t i = 0; i < t->peers.asked; i++) {
@@ -414,7 +477,8 @@ static void put_reopen(struct nft_batch *b, const struct relay_table *t)
     nft_end(b);
 }
 
-/* A learned flow takes one hop, and no rate limit applies. */
+/* Handles a client's packet of a connection that this node lacks. A learned flow goes straight to
+ * its peer, without a rate limit. Other packets are steered, or start a search. */
 static void put_stray(struct nft_batch *b, const struct relay_table *t)
 {
     for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
@@ -481,7 +545,7 @@ static void put_ask_first(struct nft_batch *b, const struct relay_table *t)
         return;
     }
     limit = ASKS_PER_SECOND / (uint32_t)t->peers.asked;
-    relay_set_mark(b, 0); /* after relay_load_flow_at */
+    relay_set_mark(b, 0); /* relay_load_flow_at has changed it */
     relay_if_above(b, limit, limit);
     nft_go(b, NFT_GOTO, "excess");
 
@@ -489,8 +553,9 @@ static void put_ask_first(struct nft_batch *b, const struct relay_table *t)
     ask(b, t, &t->peers.hosts[0]);
 }
 
-/* A packet above the limit is dropped, because its connection may be alive. But just after the loss
- * of a peer, it is probably one of many whose clients wait for a reset. */
+/* Drops a packet above the rate limit of searches, because its connection may be alive. Just after
+ * the loss of a peer, the packet goes to "nobody" instead, because it is probably one of many whose
+ * clients wait for a reset. */
 static void put_excess(struct nft_batch *b, const struct relay_table *t)
 {
     (void)t;
@@ -502,7 +567,8 @@ static void put_excess(struct nft_batch *b, const struct relay_table *t)
     drop_counted(b);
 }
 
-/* Only a loop can reach this limit, as when two peers have swapped their IPs. */
+/* Asks the peer after the one that has replied MISS. Only a loop can reach the rate limit here, as
+ * when two peers have swapped their IPs. */
 static void put_ask_next(struct nft_batch *b, const struct relay_table *t)
 {
     const struct relay_order *peers = &t->peers;
@@ -526,7 +592,8 @@ static void put_nobody(struct nft_batch *b, const struct relay_table *t)
     drop_counted(b);
 
     count(b, RELAY_UNKNOWN);
-    /* Our proxy would drop the packet, but a Pod replies with a reset. */
+    /* Steer the packet to a node with a Pod, which replies with a reset. Our own proxy would just
+     * drop it. */
     if (relay_has_steering(t)) {
         nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_BIT(IP_CT_NEW));
         relay_steer(b, t, RELAY_TTL_DONE);
@@ -538,7 +605,7 @@ static void put_learn(struct nft_batch *b, const struct relay_table *t)
 {
     change_flow_of_sender(b, t, NFT_DYNSET_OP_UPDATE);
 
-    /* The mark is now that of the sender. */
+    /* Make the sender a guess for this IP. The rules above have left its mark in the packet. */
     nft_if_protocol(b, IPPROTO_TCP);
     nft_load_meta(b, nft_load_destination(b, NFT_KEY, t->family), NFT_META_MARK);
     nft_change_set(b, NFT_DYNSET_OP_UPDATE, "likely");
@@ -553,7 +620,8 @@ static void put_learn(struct nft_batch *b, const struct relay_table *t)
 
 static void put_deliver(struct nft_batch *b, const struct relay_table *t)
 {
-    /* A valid packet ends the doubt. That comes first, because a full set would end the rule. */
+    /* End any doubt about the flow, and note that we serve it. The deletion comes first, because a
+     * full set would end the rule. */
     relay_load_flow(b, t);
     nft_change_set(b, NFT_DYNSET_OP_DELETE, "doubted");
     relay_load_flow(b, t);
@@ -576,9 +644,12 @@ static void put_deliver(struct nft_batch *b, const struct relay_table *t)
     relay_finish(b);
 }
 
-/* The entry may also be that of a closed or abandoned connection with the same ports, or the Pod's
- * node may have adopted the connection. So if all packets are invalid for a while, this chain
- * returns, and the search goes on. */
+/*
+ * Drops an invalid packet of a connection that this node seems to have. If all packets of the flow
+ * are invalid for DOUBT_MS, the chain returns instead, and the search goes on. The entry may then
+ * be that of a closed or abandoned connection with the same ports, or the Pod's node may have
+ * adopted the connection.
+ */
 static void put_doubt(struct nft_batch *b, const struct relay_table *t)
 {
     relay_note_moved(b, t);
@@ -608,7 +679,8 @@ static void put_bounce(struct nft_batch *b, const struct relay_table *t)
     nft_verdict(b, NF_DROP);
 }
 
-/* "return" prevents a second copy if a saved ruleset was loaded on top of these rules. */
+/* Sends a copy of the packet to the peer that it came from. "return" prevents a second copy if a
+ * saved ruleset was loaded on top of these rules. */
 static void put_copy_back(struct nft_batch *b, const struct relay_table *t)
 {
     for (size_t i = 0; i < t->peers.count; i++) {
@@ -618,8 +690,8 @@ static void put_copy_back(struct nft_batch *b, const struct relay_table *t)
     }
 }
 
-/* IPVS also inspects outgoing packets, and would send our copies to a Pod. These two chains give
- * them another destination port while they pass its hook. */
+/* Adds one of two chains that give our copies another destination port while they pass the hook of
+ * IPVS. IPVS also inspects outgoing packets, and would send the copies to a Pod. */
 static void add_ipvs_chain(struct nft_batch *b, const struct relay_table *t, const char *name,
                            int32_t priority)
 {
@@ -760,13 +832,15 @@ int relay_table_write(struct mnl_socket *nl, const struct relay_table *t)
     const uint8_t protocol = nft_family(t->family);
     int r = nft_change_table(nl, t->name, protocol, fill, t);
 
-    /* The kernel of Talos has TEE but no "dup". nft cannot load a saved ruleset with TEE. */
+    /* Try again with TEE if the kernel lacks "dup", as that of Talos does, and without labels if it
+     * lacks those. TEE is not the default, because nft cannot load a saved ruleset with it. */
     *other = *t;
     while ((r == -ENOENT && !other->uses_tee) || (r == -EOPNOTSUPP && !other->lacks_labels)) {
         *(r == -ENOENT ? &other->uses_tee : &other->lacks_labels) = true;
         r = nft_change_table(nl, t->name, protocol, fill, other);
     }
-    /* Outdated rules must not stay. This also removes a table that has another layout. */
+    /* Delete the table after a failure, so that no outdated rules stay. This also removes a table
+     * that has another layout. */
     if (r < 0 && !relay_has_balancing(t))
         (void)nft_change_table(nl, t->name, protocol, delete_table, NULL);
     return r;
@@ -793,7 +867,7 @@ int relay_table_hold(struct mnl_socket *nl, const char *name, enum ip_family fam
     return nft_change_table(nl, name, nft_family(family), fill_hold, &ms);
 }
 
-/* The name of the table already depends on the interface. */
+/* The interface is left out, because the name of the table already depends on it. */
 uint64_t relay_table_hash(const struct relay_table *t)
 {
     const uint16_t numbers[] = {t->adopts_connections,

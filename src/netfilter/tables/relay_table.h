@@ -6,8 +6,8 @@
 
 struct mnl_socket;
 
-#define RELAY_ECHO_SET "verified" /* has the elements of struct relay_echo */
-#define RELAY_FLOW_SET "flows"    /* has those of struct relay_flow */
+#define RELAY_ECHO_SET "verified" /* the peers that have passed a test (struct relay_echo) */
+#define RELAY_FLOW_SET "flows"    /* the flows that were learned at peers (struct relay_flow) */
 #define RELAY_SERVED_SET "served" /* our connections that peers have forwarded to us */
 #define RELAY_USED_SET "used"     /* the marks of the peers that have just got packets */
 /* The IPs whose connections have just moved away from this node, or have ended after a move. */
@@ -29,9 +29,10 @@ struct relay_name relay_table_name(const char *owner, const char *interface);
  * balanced ports, an error leaves the table as it was, so that the caller can try without them.
  */
 int relay_table_write(struct mnl_socket *nl, const struct relay_table *t);
-/* The same for a table whose rules are up to date. It only replaces the elements of the sets. */
+/* Renews the lease of a table whose rules are up to date. It only replaces the elements of the
+ * sets. */
 int relay_table_renew(struct mnl_socket *nl, const struct relay_table *t);
-/* Only replaces `hold_ms`. That is much quicker. */
+/* Replaces only the table's `hold_ms`, which is much quicker than a renewal. */
 int relay_table_hold(struct mnl_socket *nl, const char *name, enum ip_family family, uint32_t ms);
-/* Changes whenever relay_table_write would write different rules. */
+/* Returns a hash that changes whenever relay_table_write would write different rules. */
 uint64_t relay_table_hash(const struct relay_table *t);

@@ -26,7 +26,8 @@ static void on_qdisc(void *arg, const struct nlmsghdr *message)
     *has_fq |= kind.left == sizeof("fq") && memcmp(kind.pos, "fq", kind.left) == 0;
 }
 
-/* Any interface counts, because the link may be a VLAN, bond or bridge above the one with fq. */
+/* Finds out whether any interface has the fq qdisc. All of them count, because the link may be a
+ * VLAN, bond or bridge above the one with fq. */
 static int find_fq(bool *ret_has_fq)
 {
     CLEANUP(netlink_socket_freep) struct mnl_socket *nl = netlink_socket_new(NETLINK_ROUTE);
@@ -38,7 +39,8 @@ static int find_fq(bool *ret_has_fq)
     return netlink_exchange(nl, &w, on_qdisc, ret_has_fq);
 }
 
-/* Other packets with such a TTL take the same detour, and lose only their mark. */
+/* Sends each packet with the TTL of a copy out a second time. Other packets with such a TTL take
+ * the same detour, and lose only their mark. */
 static void put_resend(struct nft_batch *b, uint16_t ether_type, uint32_t ttl_at)
 {
     nft_load_meta(b, NFT_KEY, NFT_META_PROTOCOL);
@@ -46,7 +48,8 @@ static void put_resend(struct nft_batch *b, uint16_t ether_type, uint32_t ttl_at
     nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_NETWORK_HEADER, ttl_at, 1);
     nft_if(b, NFT_CMP_LTE, &(uint8_t){RELAY_TTL_MAX}, 1);
     nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_NETWORK_HEADER, ttl_at, 1);
-    nft_if(b, NFT_CMP_GTE, &(uint8_t){RELAY_TTL_DONE - 1}, 1); /* a SYN that is returned */
+    /* The lowest TTL is that of a returned SYN. */
+    nft_if(b, NFT_CMP_GTE, &(uint8_t){RELAY_TTL_DONE - 1}, 1);
     relay_set_mark(b, SECOND_PASS);
     nft_load_meta(b, NFT_KEY, NFT_META_OIF);
     nft_open(b, "fwd");
@@ -67,7 +70,7 @@ static void fill(struct nft_batch *b, const void *interface)
     put_resend(b, ETH_P_IPV6, 7);
 }
 
-/* The kernel deletes the chain together with its interface. */
+/* Whether the table still has its chain, which the kernel deletes together with the interface. */
 static bool has_chain(struct mnl_socket *nl, const char *table)
 {
     struct nft_batch b = {.table = table, .family = NFPROTO_NETDEV};
@@ -77,7 +80,8 @@ static bool has_chain(struct mnl_socket *nl, const char *table)
     return nft_query(nl, &b, NULL, NULL) == 0;
 }
 
-/* "fwd" on the egress hook pushes the Ethernet header twice there, which can crash the kernel. */
+/* Whether the kernel is Linux 5.17 or 5.18. There, "fwd" on the egress hook pushes the Ethernet
+ * header twice, which can crash the kernel. */
 static bool has_faulty_kernel(void)
 {
     struct utsname host = {0};
