@@ -16,12 +16,15 @@
 #include <string.h>
 
 #define REST_NS ((FREEZE_MS + 1000) * NS_PER_MS)
-#define SEEK_WAIT_NS NS_PER_SEC   /* only the node that has the Pod replies */
-#define SHADOW_WAIT_NS NS_PER_SEC /* for the shadows of young connections, in a shutdown */
+/* How long to wait for a reply to SEEK. Only the node that has the Pod sends one. */
+#define SEEK_WAIT_NS NS_PER_SEC
+/* How long a shutdown waits for young connections to get their shadows. */
+#define SHADOW_WAIT_NS NS_PER_SEC
 
 enum {
-    WINDOW = 256,      /* offers at a time. Their messages fit into a socket's default buffer. */
-    CHECKS_MAX = 2048, /* connections that one round of the loop looks at */
+    /* The most offers at a time. Their messages fit into a socket's default buffer. */
+    WINDOW = 256,
+    CHECKS_MAX = 2048, /* the most connections that one turn checks */
 };
 
 struct flows {
@@ -41,17 +44,19 @@ struct handoff {
     void *finished_arg;
     struct timer work, tick, next_pass, rest, finish;
     bool is_draining, has_frozen;
-    struct shadows *shadows; /* handoff_prefer_adoption */
+    struct shadows *shadows; /* from handoff_prefer_adoption */
     struct mono shadows_until;
 
-    struct flows waiting[HANDOFF_ACTIONS]; /* for the rules process */
-    struct flows asked;                    /* it works on these */
+    /* The connections that wait for the rules process, by action. */
+    struct flows waiting[HANDOFF_ACTIONS];
+    struct flows asked; /* those on which the rules process is working */
 
-    struct mono pass_began; /* unset: there is none */
-    struct mono first_seek; /* since handoff_leave */
+    struct mono pass_began; /* unset: no pass is under way */
+    struct mono first_seek; /* the first SEEK since handoff_leave */
     bool is_listing;
-    struct flows listed; /* a speaker that leaves keeps the last list */
-    size_t offered;      /* of `listed` */
+    /* The connections of this pass. A speaker that leaves keeps the last list, for its remnants. */
+    struct flows listed;
+    size_t offered; /* how many of `listed` have been handled */
     uint32_t attempt;
     int64_t list_ns;
     size_t results[HANDOFF_RESULTS];
@@ -140,7 +145,8 @@ static void on_acted(void *arg, int result, struct rd rest)
     timer_soon(&h->work);
 }
 
-/* One request at a time, so that the next one collects what arrives meanwhile. */
+/* Sends the next batch to the rules process. Only one request runs at a time, so that the next one
+ * collects what arrives meanwhile. */
 static void act(struct handoff *h)
 {
     static const enum handoff_step steps[HANDOFF_ACTIONS] = {
@@ -188,7 +194,7 @@ static void on_listed(void *arg, int result, struct rd rest)
     timer_soon(&h->work);
 }
 
-/* An unset time ends the passes. */
+/* Schedules the next pass. An unset time ends the passes. */
 static void plan_pass(struct handoff *h, struct mono at)
 {
     timer_at(&h->next_pass, at);
@@ -201,8 +207,9 @@ static void begin_pass(void *arg)
     struct handoff *h = arg;
 
     h->report.obstacle = handoff_checks_obstacle(&h->checks);
-    if (h->report.obstacle != HANDOFF_OK &&
-        !h->checks.is_leaving) { /* else the remnants need the list */
+    /* Skip the pass if there is an obstacle. A speaker that leaves still needs the list, for its
+     * remnants. */
+    if (h->report.obstacle != HANDOFF_OK && !h->checks.is_leaving) {
         plan_pass(h, handoff_pace_on_obstacle(mono_now()));
         return;
     }
@@ -240,7 +247,8 @@ static void end_pass(struct handoff *h)
               h->is_draining ? handoff_pace_on_pass(&h->pace, mono_now(), pass) : (struct mono){0});
 }
 
-/* A Pod keeps its connections when it leaves the EndpointSlices, which name its node. */
+/* Asks all peers which of them has the connection's Pod. A Pod keeps its connections when it leaves
+ * the EndpointSlices, which then no longer name its node. */
 static void seek(struct handoff *h, const struct handoff_flow *f)
 {
     const char *peers[RELAY_PEERS_MAX];
@@ -252,7 +260,8 @@ static void seek(struct handoff *h, const struct handoff_flow *f)
         on_send(h, handoff_id_of(peers[i]), HANDOFF_SEEK, f);
 }
 
-/* HANDOFF_OK if the connection must be offered, and HANDOFF_KNOWN if it has been adopted. */
+/* Tries to have the connection adopted instead of handed off. Returns HANDOFF_KNOWN if it has been
+ * adopted, HANDOFF_UNCONFIRMED if that may still happen, and HANDOFF_OK if it must be offered. */
 static enum handoff_result try_adoption(const struct handoff *h, const struct handoff_flow *f,
                                         const char *node)
 {
@@ -389,7 +398,7 @@ void handoff_log_remaining(const struct handoff *h)
 {
     static const char *const text = "connections stay on this node";
 
-    if (mono_is_set(h->pass_began)) { /* the deadline has interrupted it */
+    if (mono_is_set(h->pass_began)) { /* the deadline has interrupted a pass */
         log_info(text, F_S("op", "shutdown"), F_S("reason", handoff_result_text(HANDOFF_NO_TIME)));
         return;
     }
@@ -415,8 +424,8 @@ struct handoff *handoff_new(const struct handoff_checks *checks)
     h->post = (struct handoff_post){.options = checks->options, .links = checks->links};
     h->remnants = handoff_remnants_new(&h->checks);
     h->fsm.hooks = (struct handoff_hooks){on_send, on_act, on_ended, is_dead, has_left, h};
-    evutil_secure_rng_get_bytes(&h->attempt,
-                                sizeof(h->attempt)); /* unlike those of a predecessor */
+    /* Start at a random number, so that our attempts differ from those of a predecessor. */
+    evutil_secure_rng_get_bytes(&h->attempt, sizeof(h->attempt));
     timer_init(&h->work, base, LOOP_PRIORITY_USUAL, on_work, h);
     timer_init(&h->tick, base, LOOP_PRIORITY_USUAL, on_tick, h);
     timer_init(&h->next_pass, base, LOOP_PRIORITY_USUAL, begin_pass, h);

@@ -11,15 +11,19 @@
 
 #define FRESH_NS NS_PER_SEC
 #define SEEK_NS (250 * NS_PER_MS)
-#define FOUND_NS (30 * NS_PER_SEC) /* the IP may later belong to a Pod on another node */
+/* How long the node of an unlisted Pod is remembered. The IP may later belong to a Pod on another
+ * node. */
+#define FOUND_NS (30 * NS_PER_SEC)
 
-enum { SEEKS_MAX = 3 }; /* in SEEK_NS. The Pod's node may have forgotten a connection. */
+/* The most connections of one Pod that are sought within SEEK_NS. One is not enough, because the
+ * Pod's node may have forgotten it. */
+enum { SEEKS_MAX = 3 };
 
 struct unlisted_pod {
     struct ip_key key;
     char node[RELAY_NAME_SIZE]; /* "": unknown */
     unsigned seeks;
-    struct mono until; /* both are valid until then */
+    struct mono until; /* when `node` and `seeks` expire */
 };
 
 struct arrival {
@@ -43,7 +47,8 @@ void handoff_checks_rest(struct handoff_checks *c)
     c->routes = routes_free(c->routes);
 }
 
-/* IPVS has a table of its own, and Cilium's Pod traffic can bypass netfilter. */
+/* IPVS and Cilium rule out a hand-off. IPVS has a connection table of its own, and Cilium's Pod
+ * traffic can bypass netfilter. */
 enum handoff_result handoff_checks_obstacle(struct handoff_checks *c)
 {
     for (size_t i = 0; i < c->links->count; i++) {
@@ -75,7 +80,8 @@ static struct unlisted_pod *unlisted_get(struct handoff_checks *c, struct ip pod
     struct unlisted_pod *p = map_find(&c->unlisted, &key, sizeof(key));
 
     if (p == NULL) {
-        MAP_EACH (&c->unlisted, e) { /* a busy node never rests */
+        /* Expire old entries here, because a busy node never calls handoff_checks_rest. */
+        MAP_EACH (&c->unlisted, e) {
             const struct unlisted_pod *old = e->value;
 
             if (mono_before(old->until, mono_now()))
@@ -83,7 +89,7 @@ static struct unlisted_pod *unlisted_get(struct handoff_checks *c, struct ip pod
         }
         p = xcalloc(1, sizeof(*p));
         p->key = key;
-        (void)map_put(&c->unlisted, &p->key, sizeof(key), p); /* it is new */
+        (void)map_put(&c->unlisted, &p->key, sizeof(key), p); /* the key is new */
     }
     if (!mono_is_set(p->until) || mono_before(p->until, mono_now()))
         *p = (struct unlisted_pod){
@@ -133,7 +139,8 @@ static bool is_usable(const struct handoff_checks *c, const struct relay_peer *p
            (!c->is_leaving || (p->hears_leaving && p->member != RELAY_MEMBER_DEAD));
 }
 
-/* The replies take a return path if `via` is one of its routers (returns/return_marks.h). */
+/* Finds the route that replies to the client take, and returns false without one. They take a
+ * return path if `via` is one of its routers (returns/return_marks.h). */
 static bool find_route(const struct handoff_checks *c, const struct handoff_flow *f,
                        struct route_reply *ret)
 {
@@ -149,9 +156,10 @@ static bool find_route(const struct handoff_checks *c, const struct handoff_flow
 }
 
 /*
- * The route to the client must use a link on which the two nodes forward to each other. That of a
- * client on this node, or in one of its Pods, does not. The gateways may differ, since each kernel
- * picks one of several by itself. In a shutdown, there is nothing to lose, so any gateway will do.
+ * Checks that the route to the client uses a link on which this node and `peer` forward to each
+ * other. The route to a client on this node, or in one of its Pods, does not. The gateways of the
+ * two nodes may differ, since each kernel picks one of several by itself. In a shutdown, there is
+ * nothing to lose, so any gateway will do.
  */
 static enum handoff_result check_route(struct handoff_checks *c, const struct handoff_flow *f,
                                        const char *peer, bool is_shutdown, struct ip *ret_via)
@@ -186,7 +194,9 @@ static void add_arrival(void *arg, const struct interface *link, struct ip ip)
         a->links[a->count++] = link->ifindex;
 }
 
-/* Both directions, on the entry node. A request is forwarded only on the link where it arrives. */
+/* Checks both directions of a connection, on the entry node. The peer must be usable on the link of
+ * the replies, and on every link on which clients of the IP arrive, because a packet is forwarded
+ * only on the link where it arrives. */
 static enum handoff_result check_paths(struct handoff_checks *c, struct handoff_flow *f,
                                        const char *peer, bool is_shutdown)
 {
@@ -200,7 +210,7 @@ static enum handoff_result check_paths(struct handoff_checks *c, struct handoff_
     if (a == NULL) {
         a = xcalloc(1, sizeof(*a));
         a->key = key;
-        (void)map_put(&c->arrivals, &a->key, sizeof(key), a); /* it is new */
+        (void)map_put(&c->arrivals, &a->key, sizeof(key), a); /* the key is new */
         c->options->each_link(c->options->arg, &(struct ip_list){&f->service.ip, 1, 1}, add_arrival,
                               a);
     }
@@ -216,7 +226,8 @@ static enum handoff_result check_paths(struct handoff_checks *c, struct handoff_
     return replies == HANDOFF_OK && (links == 0 || usable < links) ? HANDOFF_NO_PEER : replies;
 }
 
-/* A speaker that has left gets no heartbeats, so all others may seem dead to it. */
+/* Whether the node's speaker can take connections. While this speaker leaves, any that has not left
+ * counts, because this one gets no heartbeats and all others may seem dead to it. */
 static bool can_take(const struct handoff_checks *c, const char *node)
 {
     const struct membership *m = c->options->membership;
@@ -246,7 +257,8 @@ enum handoff_result handoff_checks_give(struct handoff_checks *c, struct handoff
     return can_take(c, node) ? check_paths(c, f, node, c->is_leaving) : HANDOFF_NO_PEER;
 }
 
-/* For an unlisted Pod, our conntrack entry is the evidence. */
+/* Whether the IP is one of ours, and the Pod may run here. If no EndpointSlice lists the Pod, our
+ * conntrack entry decides later. */
 static bool may_be_ours(const struct handoff_checks *c, const struct handoff_flow *f)
 {
     const char *node = node_of(c, f->pod.ip);
@@ -286,7 +298,8 @@ enum handoff_result handoff_checks_shadow(struct handoff_checks *c, struct hando
     return str_eq(*node, c->options->node) ? HANDOFF_LOCAL_POD : check_paths(c, f, *node, true);
 }
 
-/* The entry node may only seem dead. So replies may use another link only if they did so before. */
+/* The replies may use a link without forwarding only if they keep the entry node's gateway, because
+ * the entry node may only seem dead. */
 enum handoff_result handoff_checks_keep(struct handoff_checks *c, const struct handoff_flow *f,
                                         const char *from)
 {

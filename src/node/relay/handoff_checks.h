@@ -12,36 +12,40 @@ struct handoff_checks {
     const struct relay_links *links;
     const struct ip_list *addresses; /* the LoadBalancer IPs, sorted */
 
-    int64_t seek_ns;       /* between the searches for one unlisted Pod; 0: as for a hand-off */
+    /* The time between the searches for one unlisted Pod. With 0, it is that of a hand-off. */
+    int64_t seek_ns;
     bool is_leaving;       /* this speaker is about to exit */
     struct routes *routes; /* NULL until it is needed */
     struct map unlisted;   /* struct ip_key -> a Pod that is in no EndpointSlice; owned */
     struct map arrivals;   /* struct ip_key -> the links on which its clients arrive; owned */
-    struct mono read_at;   /* of `arrivals` and `obstacle` */
+    struct mono read_at;   /* when `arrivals` and `obstacle` were read */
     enum handoff_result obstacle;
 };
 
-/* Frees what was read. The checks can be used again afterwards. */
+/* Frees the cached data. The checks can be used again afterwards. */
 void handoff_checks_rest(struct handoff_checks *c);
 
-/* Why this node can neither give nor take any connection, or HANDOFF_OK. */
+/* Returns why this node can neither give nor take any connection, or HANDOFF_OK. */
 enum handoff_result handoff_checks_obstacle(struct handoff_checks *c);
-/* With HANDOFF_OK, it sets `f->via`, and *ret_node until the next call. */
+/* These return whether the entry node may give a connection away, and whether the Pod's node may
+ * take it. With HANDOFF_OK, the first one sets `f->via`, and sets *ret_node to a name that is valid
+ * until the next call. */
 enum handoff_result handoff_checks_give(struct handoff_checks *c, struct handoff_flow *f,
                                         const char **ret_node);
 enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct handoff_flow *f,
                                         const char *from);
 
-/* The same two for shadows.h. The first one looks for the Pod's node if `*node` is NULL. */
+/* These return whether the entry node may send a shadow (shadows.h), and whether the Pod's node may
+ * store it. The first one looks for the Pod's node if `*node` is NULL. */
 enum handoff_result handoff_checks_shadow(struct handoff_checks *c, struct handoff_flow *f,
                                           const char **node);
 enum handoff_result handoff_checks_keep(struct handoff_checks *c, const struct handoff_flow *f,
                                         const char *from);
 
-/* The peers that understand all messages, and have not left. The names last until the next round.
- */
+/* Lists the peers that understand all messages and have not left, and returns their number. The
+ * names are valid until the next round. */
 size_t handoff_checks_peers(const struct handoff_checks *c, const char *ret[RELAY_PEERS_MAX]);
-/* After HANDOFF_NO_ENDPOINT: whether to ask the peers for the Pod of this connection now. */
+/* Whether to ask the peers for this Pod now. Call it after HANDOFF_NO_ENDPOINT. */
 bool handoff_checks_should_seek(struct handoff_checks *c, struct ip pod);
-/* A peer has replied that it has the Pod. Returns whether that is news. */
+/* Records a peer's reply that it has the Pod. Returns false if the Pod's node was already known. */
 bool handoff_checks_on_found(struct handoff_checks *c, struct ip pod, const char *node);

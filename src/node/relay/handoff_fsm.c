@@ -7,18 +7,20 @@
 #include <stdlib.h>
 
 enum {
-    /* This counts messages, not time. A stalled process thus reads the reply before it gives up. */
+    /* How often TAKEN is sent before giving up. It counts messages and not time, so that a stalled
+     * process reads the reply first. */
     TAKEN_TRIES = 25,
     ITEMS_MAX = 4096,
-    REPEATS_MIN = 4, /* in a tick */
+    REPEATS_MIN = 4, /* the least number of repeated messages that a tick allows */
 };
 
 enum state {
     OFFERING,  /* the entry node waits for TAKEN */
-    RELEASING, /* it waits for its kernel, in time */
-    CHECKING,  /* the same, for a TAKEN that it did not expect */
-    TAKING,    /* the Pod's node waits for its kernel */
-    TAKEN,     /* it waits for RELEASED */
+    RELEASING, /* it got TAKEN in time, and waits for its kernel to delete the entry */
+    /* It got a TAKEN that it did not expect, and waits for its kernel to look the entry up. */
+    CHECKING,
+    TAKING, /* the Pod's node waits for its kernel */
+    TAKEN,  /* it waits for RELEASED */
     UNDOING,
     FINDING, /* any node waits for its kernel, after SEEK */
 };
@@ -34,8 +36,8 @@ struct item {
     enum state state;
     struct mono sent, deadline;
     unsigned tries;
-    bool has_replaced; /* this process has replaced the entry, so the hand-off has not ended before
-                        */
+    /* This process has replaced the entry, so the hand-off did not already end earlier. */
+    bool has_replaced;
 };
 
 static struct key key_of(const struct handoff_flow *f)
@@ -62,7 +64,7 @@ static struct item *item_new(struct handoff_fsm *f, uint64_t peer, const struct 
     struct item *i = xmalloc(sizeof(*i));
 
     *i = (struct item){.key = key_of(flow), .flow = *flow, .peer = peer};
-    (void)map_put(&f->items, &i->key, sizeof(i->key), i); /* it is new */
+    (void)map_put(&f->items, &i->key, sizeof(i->key), i); /* the key is new */
     return i;
 }
 
@@ -178,13 +180,15 @@ static void on_released(struct handoff_fsm *f, struct item *i, const struct hand
         act(f, i, UNDOING, HANDOFF_DO_UNDO);
 }
 
-/* After a speaker has left, either its node dies, or the next speaker says what its kernel has. */
+/* Whether the entry node's speaker has left while its node is alive. The wait then goes on until
+ * that node dies, or its next speaker says what its kernel has. */
 static bool awaits_successor(const struct handoff_fsm *f, const struct item *i)
 {
     return f->hooks.has_left(f->hooks.arg, i->peer) && !f->hooks.is_dead(f->hooks.arg, i->peer);
 }
 
-/* If the entry node is dead, only the new entry can keep the connection alive. */
+/* Ends a hand-off that the entry node has not confirmed, and restores the old entry. If the entry
+ * node is dead, the new entry stays, because only that can keep the connection alive. */
 static void give_up(struct handoff_fsm *f, struct item *i)
 {
     if (i->has_replaced && !f->hooks.is_dead(f->hooks.arg, i->peer))
@@ -235,7 +239,8 @@ void handoff_fsm_on_kernel(struct handoff_fsm *f, struct mono now, const struct 
     }
 }
 
-/* The repetitions are spread over the ticks, because a full link drops nearly all of a burst. */
+/* Repeats and expires messages. The repetitions are spread over the ticks, because a full link
+ * drops nearly all of a burst. */
 void handoff_fsm_tick(struct handoff_fsm *f, struct mono now)
 {
     size_t budget = REPEATS_MIN + f->items.count / (HANDOFF_REPEAT_NS / HANDOFF_TICK_NS);

@@ -30,11 +30,11 @@ enum { HANDOFF_ACTIONS = HANDOFF_DO_FIND + 1 };
 /* None of them may call this module. `peer` is the hash of a node's name. */
 struct handoff_hooks {
     void (*send)(void *arg, uint64_t peer, enum handoff_kind kind, const struct handoff_flow *f);
-    /* Asks the kernel; handoff_fsm_on_kernel must follow. A release must not start after
-     * `deadline`. */
+    /* Starts an action in the kernel, and handoff_fsm_on_kernel must follow. A release must not
+     * start after `deadline`. */
     void (*act)(void *arg, enum handoff_action action, const struct handoff_flow *f,
                 struct mono deadline);
-    void (*ended)(void *arg, enum handoff_result result); /* once for each offer */
+    void (*ended)(void *arg, enum handoff_result result); /* called once for each offer */
     bool (*is_dead)(void *arg, uint64_t peer);
     bool (*has_left)(void *arg, uint64_t peer); /* its speaker has shut down */
     void *arg;
@@ -46,7 +46,7 @@ enum { HANDOFF_SILENT_MAX = 16 };
 struct handoff_fsm {
     struct handoff_hooks hooks;
     struct map items; /* the connections that are under way, in either role */
-    size_t offers;    /* those of them that this node has offered */
+    size_t offers;    /* how many of them this node has offered */
     /* Peers that have let an offer expire, and have sent nothing since. The caller may clear it. */
     uint64_t silent[HANDOFF_SILENT_MAX];
     size_t silent_count;
@@ -60,9 +60,11 @@ void handoff_fsm_done(struct handoff_fsm *f);
 
 void handoff_fsm_offer(struct handoff_fsm *f, struct mono now, uint64_t peer,
                        const struct handoff_flow *flow);
-/* Further offers to such a peer would only delay those to the others. */
+/* Whether the peer is in `silent`. Further offers to such a peer would only delay those to the
+ * others. */
 bool handoff_fsm_is_silent(const struct handoff_fsm *f, uint64_t peer);
-/* For an offer, the caller sets `flow->result` to the result of its own checks. */
+/* Handles one connection of a peer's message. For an offer, the caller sets `flow->result` to the
+ * result of its own checks. */
 void handoff_fsm_on_note(struct handoff_fsm *f, uint64_t peer, enum handoff_kind kind,
                          const struct handoff_flow *flow);
 void handoff_fsm_on_kernel(struct handoff_fsm *f, struct mono now, const struct handoff_flow *flow);

@@ -14,7 +14,7 @@ enum handoff_kind {
     HANDOFF_TAKEN,    /* with the result of the Pod's node */
     HANDOFF_RELEASED, /* HANDOFF_OK if the entry node no longer has the connection */
     HANDOFF_SEEK,     /* to all peers: which of them has the Pod of this connection? */
-    HANDOFF_HERE,     /* the reply of that one */
+    HANDOFF_HERE,     /* the reply of the peer that has it */
     HANDOFF_REMAINS,  /* handoff_remnants.h */
     HANDOFF_SHADOW,   /* shadows.h */
     HANDOFF_SHADOWED, /* the reply */
@@ -30,7 +30,7 @@ struct handoff_note {
     size_t count;
 };
 
-/* The connections follow, each from handoff_flow_write. */
+/* Writes the start of a message. The caller appends each connection with handoff_flow_write. */
 void handoff_note_write_head(struct wr *w, enum handoff_kind kind, uint64_t sender);
 /* Returns 0, -ENOMSG for another kind of message, or -EBADMSG. */
 NODISCARD int handoff_note_read(struct handoff_note *ret, struct rd r);

@@ -3,14 +3,17 @@
 
 #include "relay/handoff_fsm.h"
 
-#define PAUSE_MIN_NS (250 * NS_PER_MS) /* it doubles while the passes achieve nothing */
+/* The shortest pause between passes. The pause doubles while they achieve nothing. */
+#define PAUSE_MIN_NS (250 * NS_PER_MS)
 #define PAUSE_MAX_NS (8 * NS_PER_SEC)
 #define LEAVING_PAUSE_NS (50 * NS_PER_MS)
 /* Time for routers to follow a move, and for a peer to ask twice for a lost confirmation. */
 #define QUIET_NS (5 * HANDOFF_REPEAT_NS / 2)
 #define EXIT_NS (500 * NS_PER_MS)
 
-enum { LIST_FACTOR = 10 }; /* a pass reads all of conntrack, so the pause is this much longer */
+/* A pass without progress adds this many times its listing time to the pause, because it reads all
+ * of conntrack. */
+enum { LIST_FACTOR = 10 };
 
 bool handoff_pace_may_offer(const struct handoff_pace *p, struct mono now)
 {

@@ -12,9 +12,11 @@
 
 /* Start with zeros. */
 struct handoff_pace {
-    struct mono deadline; /* the process will be killed then; unset: it does not exit */
+    /* When the process will be killed. It is unset if the process is not exiting. */
+    struct mono deadline;
     bool has_moved;
-    struct mono changed; /* when the traffic moved away, or the last connection did */
+    /* When the traffic moved away, or a connection was last handed off. */
+    struct mono changed;
     int64_t pause_ns;
 };
 
@@ -30,7 +32,8 @@ struct mono handoff_pace_hurry(struct handoff_pace *p, struct mono now);
 struct mono handoff_pace_on_obstacle(struct mono now); /* during a drain */
 struct mono handoff_pace_on_pass(struct handoff_pace *p, struct mono now, struct handoff_pass pass);
 
-/* The node attracts no more traffic. Returns the time at which the process must exit. */
+/* Call it when the node attracts no more traffic. Returns the time at which the process must
+ * exit. */
 struct mono handoff_pace_on_moved(struct handoff_pace *p, struct mono now);
 /* False if the deadline could interrupt the hand-off of a connection that is offered now. */
 bool handoff_pace_may_offer(const struct handoff_pace *p, struct mono now);

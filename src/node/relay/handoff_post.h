@@ -19,7 +19,8 @@ struct handoff_post {
 
 void handoff_post_done(struct handoff_post *p);
 
-uint64_t handoff_id_of(const char *node); /* messages name their sender by it */
+/* Returns the hash by which messages name a node. */
+uint64_t handoff_id_of(const char *node);
 const struct known_node *handoff_node_with(const struct membership *m, uint64_t id); /* or NULL */
 
 /* Adds the connection to a message, which leaves when it is full or at the next flush. */
@@ -27,6 +28,7 @@ void handoff_post_send(struct handoff_post *p, uint64_t peer, enum handoff_kind 
                        const struct handoff_flow *f);
 void handoff_post_flush(struct handoff_post *p);
 
-/* Adds the links to the request. The rest is as with rules_channel_ask. */
+/* Sends a request to the rules process like rules_channel_ask, after adding the names of the
+ * links. */
 void handoff_post_ask(const struct handoff_post *p, struct handoff_request *q, rules_reply_fn fn,
                       void *arg);

@@ -8,14 +8,15 @@
 
 #include <stdlib.h>
 
-#define TELL_STEP_NS (2 * NS_PER_MS) /* a burst would overflow the peer's socket */
+/* The time between messages, because a burst would overflow the peer's socket. */
+#define TELL_STEP_NS (2 * NS_PER_MS)
 #define WATCH_NS (100 * NS_PER_MS)
 
 enum {
     WITNESSES = 2,
     /* These count steps of WATCH_NS, from the loss of the node. */
-    FIRST_NUDGE = 3, /* the other nodes have stopped asking it by then */
-    NUDGE_GAP = 6,   /* Linux replies at most twice a second */
+    FIRST_NUDGE = 3, /* the other nodes have stopped asking the lost one by then */
+    NUDGE_GAP = 6,   /* a Linux client replies at most twice a second */
     LAST_NUDGE = FIRST_NUDGE + 5 * NUDGE_GAP,
 };
 
@@ -46,7 +47,7 @@ static void list_add(struct remnant_list *l, const struct handoff_flow *f)
 
 /* --- the node that shuts down --- */
 
-/* A single peer gets the message twice. */
+/* Sends the next connections to two peers. If there is only one, it gets the message twice. */
 static void send_note(struct handoff_remnants *r, const char **peers, size_t peer_count)
 {
     const struct relay_options *o = r->checks->options;
@@ -80,7 +81,7 @@ void handoff_remnants_tell(struct handoff_remnants *r, const struct handoff_flow
                            size_t count, void (*done)(void *arg), void *arg)
 {
     for (size_t i = 0; i < count; i++) {
-        if (flows[i].result != HANDOFF_KNOWN) /* not adopted */
+        if (flows[i].result != HANDOFF_KNOWN) /* skip the adopted ones */
             list_add(&r->own, &flows[i]);
     }
     r->began = mono_now();
@@ -93,7 +94,7 @@ void handoff_remnants_tell(struct handoff_remnants *r, const struct handoff_flow
 
 static void forget(struct handoff_remnants *r, struct remnant_list *l)
 {
-    (void)map_del_str(&r->of_peers, l->node); /* it is `l` */
+    (void)map_del_str(&r->of_peers, l->node); /* it returns `l` */
     free(l->node);
     free(l->flows);
     free(l);
@@ -110,7 +111,8 @@ static bool is_asked(const struct relay_links *links, const char *node)
     return false;
 }
 
-/* It does no harm to a connection that is still alive. */
+/* Nudges the clients of all connections in the list. That does no harm to one that is still
+ * alive. */
 static void nudge(const struct remnant_list *l)
 {
     CLEANUP(wr_done) struct wr w = wr_growing();
@@ -145,7 +147,7 @@ void handoff_remnants_heard(struct handoff_remnants *r, const char *node,
     if (l == NULL) {
         l = xcalloc(1, sizeof(*l));
         l->node = xstrdup(node);
-        (void)map_put_str(&r->of_peers, l->node, l); /* it is new */
+        (void)map_put_str(&r->of_peers, l->node, l); /* the key is new */
     }
     for (size_t i = 0; i < note->count && l->count < HANDOFF_LIST_MAX; i++) {
         if (ip_list_has(r->checks->addresses, note->flows[i].service.ip))

@@ -26,25 +26,28 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Between tests. Cilium counts each drop in its metrics, so the pause doubles after a drop. */
+/* The pause between tests. It doubles after a drop, because Cilium counts each drop in its
+ * metrics. */
 #define PAUSE_NS (5 * NS_PER_SEC)
 #define PAUSE_MAX_NS (300 * NS_PER_SEC)
 
 #define UNSURE "cannot tell whether Cilium replaces kube-proxy: "
 
 struct other_proxy {
-    int fd;                   /* -1 until needed. It stays open, because closing it blocks. */
-    uint64_t host_generation; /* of the cilium_host that has dropped a test packet; 0: none */
+    int fd; /* -1 until needed. It stays open, because closing it blocks. */
+    /* The generation of the cilium_host interface that has dropped a test packet, or 0. */
+    uint64_t host_generation;
     struct mono next_test;
     int64_t pause_ns;
-    char *reason; /* of the last test; NULL: Cilium leaves the links to kube-proxy */
+    /* The result of the last test. It is NULL if Cilium leaves the links to kube-proxy. */
+    char *reason;
 };
 
 /* --- Cilium --- */
 
 static int open_socket(struct other_proxy *p)
 {
-    /* A full queue also drops packets. This priority has its own queue in pfifo_fast. */
+    /* Use a priority with its own queue in pfifo_fast, because a full queue also drops packets. */
     const int priority = TC_PRIO_INTERACTIVE;
 
     if (p->fd >= 0)
@@ -56,7 +59,8 @@ static int open_socket(struct other_proxy *p)
     return 0;
 }
 
-/* Returns 0, -ENOBUFS for a drop, or another -errno. Cilium ignores an IP family that is off. */
+/* Sends a short packet of each IP family, because Cilium ignores a family that is off. Returns 0,
+ * -ENOBUFS for a drop, or another -errno. */
 static int send_tests(int fd, const struct interface *i)
 {
     static const struct {
@@ -84,8 +88,9 @@ static void note_network(struct prefix network, void *arg)
     *(bool *)arg = true;
 }
 
-/* A standby port of a bond, or a macvlan of VRRP, must stay silent: a switch would learn the shared
- * MAC address on the wrong port. A link without a subnet may be unnumbered. */
+/* Whether the interface is a link of the node on which a test may be sent. A standby port of a
+ * bond, or a macvlan of VRRP, must stay silent, because a switch would learn the shared MAC address
+ * on the wrong port. A link without a subnet counts if it may be unnumbered. */
 static bool is_link_of_node(const struct interfaces *interfaces, const struct interface *i)
 {
     bool has_network = false;
@@ -124,7 +129,8 @@ static char *test_cilium(struct other_proxy *p, const struct interfaces *interfa
 
     if (opened < 0)
         return xasprintf(UNSURE "cannot open a packet socket: %s", strerror(-opened));
-    /* cilium_host has a program in every mode. Unless it drops the test, passing means nothing. */
+    /* Test cilium_host first, which has a program in every mode. If it does not drop the test, a
+     * packet that passes another link proves nothing. */
     if (p->host_generation != host->generation && send_tests(p->fd, host) != -ENOBUFS)
         return xstrdup(UNSURE "found no program of Cilium on the interface cilium_host");
     p->host_generation = host->generation;

@@ -14,19 +14,20 @@ enum relay_readiness {
 
 enum proxy_rules_state {
     PROXY_RULES_UNDECIDED,
-    PROXY_RULES_MISSING, /* they were, and the node cannot forward yet */
-    PROXY_RULES_OVERDUE, /* final */
-    PROXY_RULES_DONE,    /* final */
+    /* The rules were missing, and the node cannot forward yet. */
+    PROXY_RULES_MISSING,
+    PROXY_RULES_OVERDUE, /* the wait has run out; final */
+    PROXY_RULES_DONE,    /* the wait has ended in time; final */
 };
 
 /* Zeroed, except for the times. */
 struct proxy_rules_fsm {
     enum proxy_rules_state state;
     struct mono deadline;
-    struct mono since; /* the node has been able to greet its peers */
+    struct mono since; /* since when the node has been able to greet its peers */
 };
 
-/* `is_joining`: the other speakers have not been heard yet. Returns the time of the next check;
- * unset: none. */
+/* Updates the state, and returns the time of the next check, which is unset when the wait is over.
+ * `is_joining` says that the other speakers have not been heard yet. */
 struct mono proxy_rules_fsm_on_check(struct proxy_rules_fsm *f, struct mono now,
                                      enum relay_readiness readiness, bool is_joining);

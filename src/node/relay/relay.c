@@ -17,12 +17,15 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define START_WAIT_NS (500 * NS_PER_MS) /* for each of two rounds */
+#define START_WAIT_NS (500 * NS_PER_MS) /* the wait for each of the first two rounds */
 #define STALL_NS (10 * NS_PER_SEC)      /* a round that takes this long is an obstacle */
-#define FORGET_NS NS_PER_SEC            /* until clients have followed an IP that was withdrawn */
+/* How long the flows of a withdrawn IP are kept, until its clients have followed it. */
+#define FORGET_NS NS_PER_SEC
 #define SURVEY_NS (10 * NS_PER_SEC)
-#define UNNEEDED_NS (60 * NS_PER_SEC) /* a link loses its routes while it is down */
-#define GRACE_NS (5 * NS_PER_SEC)     /* relay_obstacle */
+/* How long a link is kept after it was last needed, because it loses its routes while it is
+ * down. */
+#define UNNEEDED_NS (60 * NS_PER_SEC)
+#define GRACE_NS (5 * NS_PER_SEC)     /* how long a reason must last for relay_obstacle */
 #define RESTLESS_NS (10 * NS_PER_SEC) /* an event prevents calm rounds for this long */
 
 struct relay {
@@ -36,14 +39,15 @@ struct relay {
     struct mono round_began;
     struct mono restless_until;
     bool is_started;
-    bool is_calm; /* `next_round` waits for RELAY_CALM_ROUND_NS */
+    bool is_calm; /* the next round comes after RELAY_CALM_ROUND_NS */
 
     /* Neither list changes during a round. */
     struct ip_list addresses; /* sorted */
     struct relay_links links;
     struct relay_shares shares;
 
-    struct ip_list withdrawn; /* since the last round that has forgotten flows */
+    /* The IPs that were withdrawn since a round last forgot flows. */
+    struct ip_list withdrawn;
     struct mono forget_at;
 
     bool needs_survey;
@@ -54,7 +58,9 @@ struct relay {
     const char *other_proxy; /* why no link is used; NULL: none was found */
     char *obstacle;
     struct mono grace_until;
-    struct mono trusted_until; /* relay_is_advertised; unset afterwards */
+    /* Until then, a new speaker advertises forwarding without tests (relay_is_advertised). It is
+     * unset afterwards. */
+    struct mono trusted_until;
 };
 
 /* --- which links --- */
@@ -103,7 +109,7 @@ static void read_addresses(struct relay *r)
     r->addresses = now;
 }
 
-/* The table of a link that is dropped expires by itself. */
+/* Updates the lists of IPs and links. The table of a link that is dropped expires by itself. */
 static void survey(struct relay *r, struct mono now)
 {
     r->needs_survey = false;
@@ -179,7 +185,7 @@ static void stir(struct relay *r)
     r->is_calm = false;
 }
 
-/* A round that is under way schedules the next one when it ends. */
+/* Starts a round now. If one is under way, it schedules the next one when it ends. */
 static void hurry(struct relay *r)
 {
     stir(r);
@@ -219,7 +225,8 @@ static void end_round(struct relay *r)
     shadows_on_round(r->shadows);
 }
 
-/* The replies come in the order of the links. */
+/* Ends the round of the first link that is still running, because the replies come in the order of
+ * the links. */
 static void on_reply(void *arg, int result, struct rd rest)
 {
     struct relay *r = arg;
@@ -261,7 +268,8 @@ static bool refresh_links(struct relay *r)
     return has_changed;
 }
 
-/* A bucket may have come to this node, whose closed entries would hide the open connections. */
+/* Sweeps the closed entries of all balanced IPs. A bucket may have come to this node, and they
+ * would hide its open connections. */
 static void sweep_balanced(struct relay *r)
 {
     for (size_t i = 0; i < r->shares.count; i++) {
@@ -321,8 +329,10 @@ void relay_start(struct relay *r)
     r->is_started = true;
     r->trusted_until = mono_add(mono_now(), GRACE_NS);
     survey(r, mono_now());
-    relay_on_withdrawn(r, r->addresses.items, r->addresses.count); /* they may have moved since */
-    r->forget_at = mono_now(); /* later, new flows would be lost too */
+    /* Forget all learned flows, because they may have moved since the previous speaker. */
+    relay_on_withdrawn(r, r->addresses.items, r->addresses.count);
+    /* Do that in the first round, because later it would delete new flows too. */
+    r->forget_at = mono_now();
     closed_flows_flush(&r->closed, mono_add(mono_now(), START_WAIT_NS / 2));
     for (int i = 0; i < 2; i++) { /* the first round reads, and the second one writes */
         begin_round(r);
@@ -355,7 +365,8 @@ void relay_on_members(struct relay *r)
     hurry(r);
 }
 
-/* Most changes concern the interfaces of Pods. */
+/* A round starts at once only if one of our links has changed, because most changes concern the
+ * interfaces of Pods. */
 void relay_on_interfaces(struct relay *r)
 {
     if (r == NULL || !r->is_started)
@@ -406,7 +417,8 @@ void relay_on_leave(struct relay *r, struct mono deadline)
     handoff_leave(r->handoff, deadline);
     if (!r->is_started)
         return;
-    /* Commit a522f3e0 adopts only the peers that have passed a test in our last seconds. */
+    /* Test all peers once more. After a rollback, a speaker of a522f3e0 takes over only the peers
+     * that have passed a test in our last seconds. */
     for (size_t i = 0; i < r->links.count; i++) {
         struct relay_fsm *fsm = &r->links.items[i]->fsm;
 
@@ -433,17 +445,18 @@ void relay_tell_shutdown(const struct relay *r)
     handoff_log_remaining(r->handoff);
 }
 
-/* An ordinary hello would mean that the sender goes on renewing its rules. */
+/* A hello counts only if it announces the shutdown. An ordinary one would mean that the sender goes
+ * on renewing its rules. */
 void relay_heard_parting(struct relay *r, const uint8_t *bytes, size_t len)
 {
     struct rd rd = rd_from(bytes, len);
     struct relay_hello hello;
 
     if (relay_hello_read(&hello, &rd) < 0 || hello.shuts_down)
-        (void)relay_heard(r, bytes, len); /* other kinds of message no longer count */
+        (void)relay_heard(r, bytes, len); /* a message of another kind is ignored */
 }
 
-/* Returns false for another kind of message. */
+/* Handles a message about hand-offs or shadows. Returns false for another kind of message. */
 static bool hear_connections(struct relay *r, struct rd bytes)
 {
     struct handoff_note note;
@@ -520,7 +533,8 @@ static const char *steering_obstacle(const struct relay_link *l, const struct st
     return NULL;
 }
 
-/* Clients arrive on the link with the IP's subnet. Without one, any link of its family will do. */
+/* Returns why the IP cannot be steered to any of the nodes, or NULL. The link with the IP's subnet
+ * decides, because clients arrive there. Without one, any link of its family will do. */
 static const char *obstacle_for(const struct relay *r, struct ip ip,
                                 const struct string_list *nodes)
 {

@@ -23,25 +23,31 @@ typedef void (*relay_link_fn)(void *fn_arg, const struct interface *link, struct
 /* All pointers are borrowed, and must outlive the object. */
 struct relay_options {
     struct event_base *base;
-    const char *node; /* ours */
+    const char *node; /* the name of this node */
     bool forwards_udp;
-    bool protects; /* relay/shadows.h */
+    bool protects; /* connections get shadows (relay/shadows.h) */
     struct membership *membership;
     const struct interfaces *interfaces;
-    const struct return_path *returns;                             /* may be NULL */
-    void (*each_address)(void *arg, relay_ip_fn fn, void *fn_arg); /* our IPs that no node has */
-    /* Each link on which clients of these IPs arrive, with an IP of each pool and family. */
+    const struct return_path *returns; /* may be NULL */
+    /* Calls `fn` for each of our LoadBalancer IPs that is no node's own address. */
+    void (*each_address)(void *arg, relay_ip_fn fn, void *fn_arg);
+    /* Calls `fn` for each link on which clients of these IPs arrive, with an IP of each pool and
+     * family. */
     void (*each_link)(void *arg, const struct ip_list *ips, relay_link_fn fn, void *fn_arg);
     /* False if none of the IPs can move between that node and ours: decide_is_rival. */
     bool (*is_rival)(void *arg, const char *node, const struct ip_list *ips);
     enum relay_drain (*drain_of)(void *arg, const char *node);
-    bool (*announces)(void *arg, struct ip ip); /* this node does, in Layer 2 */
-    /* NULL if no EndpointSlice lists the IP; "" if it has no node. Valid until the next call. */
+    /* Whether this node announces the IP by Layer 2. */
+    bool (*announces)(void *arg, struct ip ip);
+    /* Returns the node of the Pod with that IP. That is NULL if no EndpointSlice lists the IP, and
+     * "" if its endpoint has no node. The name is valid until the next call. */
     const char *(*node_of_pod)(void *arg, struct ip pod);
     /* This node has adopted connections to the IP that had entered through `node`. May be NULL. */
     void (*adopted)(void *arg, const char *node, struct ip ip, size_t count);
-    bool (*stands_aside)(void *arg); /* other nodes announce IPs, and ours cannot */
-    void (*changed)(void *arg);      /* relay_obstacle, relay_is_advertised, or who is a peer */
+    /* Whether other nodes may announce IPs, and this one may not. */
+    bool (*stands_aside)(void *arg);
+    /* Called when relay_obstacle, relay_is_advertised or the set of peers has changed. */
+    void (*changed)(void *arg);
     void *arg;
 };
 
@@ -54,24 +60,27 @@ struct relay *relay_free(struct relay *r);
 /* Call it once all Services are known, and before this node attracts traffic. The first call waits
  * up to a second for the tables, and a little longer for the first conntrack sweep. */
 void relay_start(struct relay *r);
-void relay_on_addresses(struct relay *r); /* those of the Services may have changed */
+void relay_on_addresses(struct relay *r); /* the IPs of the Services may have changed */
 void relay_on_clients(struct relay *r);   /* a client has asked for an IP on a new link */
 void relay_on_members(struct relay *r);
 void relay_on_interfaces(struct relay *r);
 void relay_on_withdrawn(struct relay *r, const struct ip *ips, size_t count);
-/* They are borrowed until the next call. */
+/* Sets the Services to steer or balance. They are borrowed until the next call. */
 void relay_set_shares(struct relay *r, struct relay_shares shares);
 void relay_set_draining(struct relay *r, bool is_draining); /* relay/handoff.h */
 /* Call it when the speaker begins to shut down. It will be killed at `deadline`. */
 void relay_on_leave(struct relay *r, struct mono deadline);
-void relay_guess_shutdown(struct relay *r, bool may_shut_down); /* handoff_prefer_adoption */
+/* While `may_shut_down`, connections are adopted instead of handed off
+ * (handoff_prefer_adoption). */
+void relay_guess_shutdown(struct relay *r, bool may_shut_down);
 /* Handles a message from a speaker that has left the gossip. */
 void relay_heard_parting(struct relay *r, const uint8_t *bytes, size_t len);
 /* Handles a member's message. Returns false if it is of another kind. */
 bool relay_heard(struct relay *r, const uint8_t *bytes, size_t len);
 
 void relay_finish_handoff(struct relay *r, void (*done)(void *arg), void *arg); /* handoff_finish */
-/* Call it afterwards if the node shuts down. The peers then stop relying on it. */
+/* Tells the peers that this node shuts down, so that they stop relying on it. Call it after the
+ * hand-off. */
 void relay_tell_shutdown(const struct relay *r);
 
 /*
@@ -80,7 +89,8 @@ void relay_tell_shutdown(const struct relay *r);
  * NULL, so a joining node does not cause one. A new link that cannot be used counts at once.
  */
 const char *relay_obstacle(const struct relay *r);
-bool relay_awaits_peer(const struct relay *r); /* another node causes it; accepts NULL */
+/* Whether another node causes the obstacle. Accepts NULL. */
+bool relay_awaits_peer(const struct relay *r);
 enum relay_readiness relay_readiness(const struct relay *r); /* after relay_start */
 /* Whether this speaker has the capability FEATURE_FORWARDING. A new speaker has it for its first
  * seconds, so that a restart does not change the timeouts and elections of the whole cluster. */
@@ -92,10 +102,12 @@ bool relay_is_answering(const struct relay *r, const char *node);
 /* Whether this node can steer the IP to one of the nodes, whichever link a router uses. */
 bool relay_steers_on_all_links(const struct relay *r, struct ip ip,
                                const struct string_list *nodes);
-/* Why this node cannot steer the IPs to any of the nodes, as a constant; NULL if it can. */
+/* Returns a constant text that says why this node cannot steer the IPs to any of the nodes, or NULL
+ * if it can. */
 const char *relay_steering_obstacle(const struct relay *r, const struct ip *ips, size_t count,
                                     const struct string_list *nodes);
-/* Why this node cannot balance even where it can steer, as a constant; otherwise NULL. */
+/* Returns a constant text that says why this node cannot balance even where it can steer, or
+ * NULL. */
 const char *relay_balancing_obstacle(const struct relay *r);
 /* The Service for which this node balances that TCP port, or NULL. Accepts NULL. */
 const struct relay_share *relay_find_balanced(const struct relay *r, struct ip ip, uint16_t port);

@@ -15,7 +15,7 @@
 struct runner {
     const struct bucket_node *node;
     uint64_t sequence;
-    size_t room; /* for more buckets */
+    size_t room; /* how many more buckets it may take */
 };
 
 static struct runner runner_of(const struct bucket_node *node, size_t room, size_t step)
@@ -50,8 +50,8 @@ static void race(const struct bucket_node **owners, size_t vacant, size_t step, 
 }
 
 /* Hands out the whole blocks of each share if `step` is RELAY_BLOCK, and the rest if it is 1.
- * Rounding the running total makes the shares add up. If all were rounded up, the slowest runner
- * would pay for that. */
+ * Rounding the running total makes the shares add up. If each share were rounded up instead, the
+ * slowest runner would get too few buckets. */
 static void race_for_shares(const struct bucket_node **owners, size_t step, struct runner *runners,
                             const struct bucket_node *nodes, size_t count)
 {

@@ -9,7 +9,7 @@ struct bucket_node {
     const char *name;
     uint32_t weight; /* not 0 */
     bool is_fit;
-    uint8_t id; /* what its buckets are set to */
+    uint8_t id; /* the value that its buckets get */
 };
 
 /*

@@ -7,26 +7,36 @@
 
 #define SMALL_TEST_NS (10 * NS_PER_SEC)
 #define FORGET_NS (RELAY_LEASE_MS * NS_PER_MS)
-#define HOLD_START_NS (3 * NS_PER_SEC)   /* to join the other speakers and test them */
-#define HOLD_PEER_NS (1 * NS_PER_SEC)    /* to test a new peer */
-#define HOLD_MIN_NS (100 * NS_PER_MS)    /* a search skips peers if their order changes under it */
-#define HOLD_LEFT_NS (4 * NS_PER_SEC)    /* the hand-off of a shutdown */
-#define HOLD_QUEUES_NS (750 * NS_PER_MS) /* afterwards, for searches that wait on full links */
-#define HOLD_ADOPTION_NS (3 * NS_PER_SEC / 2) /* the Pods' nodes then say if they need longer */
-#define RESET_NS (30 * NS_PER_SEC)            /* each client with data has retransmitted by then */
+/* The HOLD_ constants say how long unknown packets are dropped. This one lets a new speaker join
+ * the others and test them. */
+#define HOLD_START_NS (3 * NS_PER_SEC)
+#define HOLD_PEER_NS (1 * NS_PER_SEC) /* to test a new peer */
+/* After every write, because a search skips peers if their order changes under it. */
+#define HOLD_MIN_NS (100 * NS_PER_MS)
+#define HOLD_LEFT_NS (4 * NS_PER_SEC) /* for the hand-off of a speaker that has left */
+/* After that hand-off, for searches that wait on full links. */
+#define HOLD_QUEUES_NS (750 * NS_PER_MS)
+/* For an adoption. The Pods' nodes say so if they need longer. */
+#define HOLD_ADOPTION_NS (3 * NS_PER_SEC / 2)
+/* How long relay_fsm_reset_ms lasts. Each client with data has retransmitted by then. */
+#define RESET_NS (30 * NS_PER_SEC)
 
-#define TICK_NS (9 * RELAY_ROUND_NS / 10)   /* "in every round", even if one is a little early */
+/* An interval that means "in every round", even if a round is a little early. */
+#define TICK_NS (9 * RELAY_ROUND_NS / 10)
 #define ROUTINE_NS (30 * NS_PER_SEC)        /* between the tests of one healthy peer */
-#define ROUTINE_GAP_NS (3 * NS_PER_SEC / 2) /* between those of any two, on average */
+#define ROUTINE_GAP_NS (3 * NS_PER_SEC / 2) /* between the routine tests of any two, on average */
 #define ROUTINE_MAX_NS (ROUTINE_NS + RELAY_PEERS_MAX * ROUTINE_GAP_NS)
-#define RETEST_NS (3 * RELAY_ROUND_NS) /* while searches get lost */
+#define RETEST_NS (3 * RELAY_ROUND_NS) /* between tests, while searches get lost */
 #define RECENT_NS (5 * RELAY_ROUND_NS / 2)
 
-/* Without a speaker, a peer's rules expire 260 to 290 s after its last hello, or later. We must
- * notice that at once, because a search would then end there with a reset. */
+/* A peer counts as unheard this long after its last hello, and is then tested in every round.
+ * Without a speaker, its rules expire 260 to 290 s after that hello, or later. We must notice that
+ * at once, because a search would then end there with a reset. */
 #define UNHEARD_NS (240 * NS_PER_SEC)
 _Static_assert(ROUTINE_MAX_NS < UNHEARD_NS, "a healthy peer is heard in time");
-#define FIRST_HELLO_NS (10 * NS_PER_SEC) /* a new speaker is greeted several times by then */
+/* How long a new speaker may take for its first hello. It has been greeted several times by
+ * then. */
+#define FIRST_HELLO_NS (10 * NS_PER_SEC)
 
 #define NUDGE_NS (3 * RELAY_ROUND_NS / 2)
 #define FIRST_NUDGE_NS (5 * HOLD_MIN_NS / 2)
@@ -66,7 +76,8 @@ static bool share_address(const struct relay_host *a, const struct relay_host *b
     return ip_eq(a->ip, b->ip) || memcmp(a->mac, b->mac, MAC_LEN) == 0;
 }
 
-/* Replaces peers that share an address with it, because a search would circle between them. */
+/* Adds a peer, or returns NULL if there is no room. It replaces any peers that share an address
+ * with it, because a search would circle between them. */
 static struct relay_peer *add_host(struct relay_fsm *f, const struct relay_host *host)
 {
     for (size_t i = f->count; i-- > 0;) {
@@ -88,8 +99,9 @@ struct relay_peer *relay_fsm_find(struct relay_fsm *f, const char *node)
     return NULL;
 }
 
-/* The learned flows lead to a node that has handed most of them off. After its power-off, it could
- * no longer tell us so. It says this before the adoption, and again after the hand-off. */
+/* Handles a peer's announcement of its shutdown, which comes before the adoption and again after
+ * the hand-off. The flows that were learned at it are forgotten now. It has handed most of them
+ * off, and could no longer tell us so after its power-off. */
 static bool on_shutdown(struct relay_peer *p, struct mono now, bool is_last)
 {
     if (p == NULL)
@@ -115,7 +127,8 @@ bool relay_fsm_on_hello(struct relay_fsm *f, struct mono now, const struct relay
         p = add_host(f, &h->host);
     if (p == NULL)
         return false;
-    /* Without a name, it had no membership either. So it may have returned just now. */
+    /* Treat a peer without a name as having just returned, because its membership was unknown until
+     * now. */
     if (p->node[0] == '\0' && p->member == RELAY_MEMBER_ALIVE) {
         p->member_since = now;
         p->needs_test = true;
@@ -149,7 +162,8 @@ void relay_fsm_on_adoption(struct relay_fsm *f, struct mono now)
         p->has_adopted_flows |= relay_judge(p, now).is_gone;
 }
 
-/* A node that has announced its shutdown has already lost its connections. */
+/* Starts the hold for an adoption, unless the node has announced its shutdown and so has already
+ * lost its connections. */
 void relay_fsm_on_death(struct relay_fsm *f, struct relay_peer *p, struct mono now)
 {
     if (relay_judge(p, now).is_gone || p->shadow_epoch == 0)
@@ -178,7 +192,7 @@ void relay_fsm_on_member(struct relay_peer *p, struct mono now, enum relay_membe
         p->hurry_until = mono_add(now, HOLD_PEER_NS);
 }
 
-/* A speaker is greeted until its reply names its peer again. */
+/* Clears the names of the peers, so that each speaker is greeted until its reply names it again. */
 void relay_fsm_on_link(struct relay_fsm *f)
 {
     for (size_t i = 0; i < f->count; i++) {
@@ -200,7 +214,8 @@ bool relay_peer_is_abandoned(const struct relay_peer *p, struct mono now)
 
 /* --- results --- */
 
-/* A peer that has changed an address leaves its earlier result behind. */
+/* Whether a newer test result has the same IP or MAC address. A peer that has changed an address
+ * leaves its earlier result behind. */
 static bool is_outdated(const struct relay_echo *e, const struct relay_echo *all, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -210,7 +225,7 @@ static bool is_outdated(const struct relay_echo *e, const struct relay_echo *all
     return false;
 }
 
-/* Adopts the peers that may have been verified when the previous speaker ran its last test. */
+/* Takes over the peers that may have been verified when the previous speaker ran its last test. */
 static void adopt(struct relay_fsm *f, const struct relay_echo *echoes, size_t count)
 {
     int64_t newest_ns = FORGET_NS;
@@ -229,18 +244,22 @@ static void adopt(struct relay_fsm *f, const struct relay_echo *echoes, size_t c
     }
 }
 
-/* The nudges wait for the next table, which no longer has the peer. */
+/* Stops asking a peer, and schedules the nudges for its flows. They wait for the next table, which
+ * no longer has the peer. */
 static void give_up(struct relay_fsm *f, struct relay_peer *p)
 {
     p->is_verified = false;
     p->nudges = NUDGES;
     p->nudge_at = mono_add(f->read, FIRST_NUDGE_NS);
-    if (mono_is_set(p->passed)) /* an adopted peer may have failed long ago */
+    /* Allow resets without a search only if the peer has passed one of our own tests. A peer of the
+     * previous speaker may have failed long ago. */
+    if (mono_is_set(p->passed))
         f->reset_until = mono_add(f->read, RESET_NS);
 }
 
-/* A peer that only seems dead keeps its entries, but drops the packets of adopted connections as
- * invalid. A new search asks it last. */
+/* Marks the adopted flows of a peer that only seems dead as stale, once the hold is over. That peer
+ * keeps its entries, but drops the packets of adopted connections as invalid. A new search asks it
+ * last. */
 static void forget_adopted(const struct relay_fsm *f, struct relay_peer *p)
 {
     if (mono_before(f->read, f->hold_until))
@@ -268,7 +287,8 @@ void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay
         if (!mono_is_set(p->tested))
             continue;
         has_echo = relay_has_echo(echoes, count, &p->host, mono_sub(now, p->tested));
-        /* The peer's MTU may still be too small, so it keeps counting as failed. */
+        /* A small test keeps the peer verified, but it still counts as failed, because its MTU may
+         * be too small. */
         if (has_echo && p->is_test_small) {
             p->silent_ns = RELAY_GIVE_UP_NS;
             continue;
@@ -281,7 +301,8 @@ void relay_fsm_on_round(struct relay_fsm *f, struct mono now, const struct relay
             forget_adopted(f, p);
             continue;
         }
-        /* However long this process has stalled, only one test was lost. */
+        /* Count at most one round of silence. However long this process has stalled, only one test
+         * was lost. */
         p->silent_ns += elapsed_ns < RELAY_ROUND_NS ? elapsed_ns : RELAY_ROUND_NS;
         if (p->is_verified && p->silent_ns >= relay_judge(p, now).patience_ns)
             give_up(f, p);
@@ -326,7 +347,7 @@ static void judge_contact(struct relay_fsm *f, bool has_arrivals)
 
     if (!has_suspect(f) || hears_a_peer(f))
         f->contact = RELAY_HEARS_PEERS;
-    else if (before == RELAY_HEARS_PEERS) /* its arrivals may be older than the silence */
+    else if (before == RELAY_HEARS_PEERS) /* this round's arrivals may predate the silence */
         f->contact = RELAY_HEARS_NOTHING;
     else if (has_arrivals)
         f->contact = RELAY_HEARS_CLIENTS;
@@ -337,7 +358,8 @@ static void judge_contact(struct relay_fsm *f, bool has_arrivals)
             continue;
         if (p->silent_ns > RELAY_ROUND_NS)
             p->silent_ns = RELAY_ROUND_NS;
-        /* Clients that only receive would never show up. One lost test is no reason yet. */
+        /* Schedule nudges, because clients that only receive would never show that they reach this
+         * node. They are delayed, because one lost test is no reason yet. */
         if (before == RELAY_HEARS_PEERS) {
             p->nudges = NUDGES;
             p->nudge_at = mono_add(f->read, NUDGE_NS);
@@ -345,8 +367,8 @@ static void judge_contact(struct relay_fsm *f, bool has_arrivals)
     }
 }
 
-/* We do not know where a search was lost. Searches that are under way count as lost for a moment,
- * so only a new maximum is evidence. */
+/* Tests all verified peers again if a search was lost, because we do not know where that happened.
+ * Searches that are under way count as lost for a moment, so only a new maximum is evidence. */
 static void judge_searches(struct relay_fsm *f, struct relay_traffic t)
 {
     const uint64_t lost = t.searches > t.results ? t.searches - t.results : 0;
@@ -383,7 +405,8 @@ static bool is_healthy(const struct relay_peer *p, struct mono now)
            !relay_peer_is_unheard(p, now);
 }
 
-/* For a peer that is not healthy. The longer it has failed, the fewer tests it gets. */
+/* Whether a peer that is not healthy needs a test now. The longer it has failed, the fewer tests it
+ * gets. */
 static bool is_due(const struct relay_peer *p, struct mono now)
 {
     const int64_t since_ns = mono_sub(now, p->tested);
@@ -394,8 +417,8 @@ static bool is_due(const struct relay_peer *p, struct mono now)
            (p->is_verified || since_ns >= p->silent_ns / 4 || since_ns >= ROUTINE_NS);
 }
 
-/* At most one healthy peer is tested in a round. While another one is silent, that test shows
- * whether this node is cut off. */
+/* Returns the one healthy peer to test in this round, or NULL. While another peer is silent, there
+ * is such a test in every round, because it shows whether this node is cut off. */
 static const struct relay_peer *routine_peer(const struct relay_fsm *f, struct mono now)
 {
     const bool needs_witness = has_suspect(f);
@@ -412,7 +435,8 @@ static const struct relay_peer *routine_peer(const struct relay_fsm *f, struct m
     return oldest != NULL && mono_sub(now, oldest->tested) >= interval_ns ? oldest : NULL;
 }
 
-/* A full queue can drop every large test for longer than we wait for a peer. */
+/* Whether to send a small test instead. With balancing, a full queue can drop every large test for
+ * longer than we wait for a peer. */
 static bool needs_small_test(const struct relay_fsm *f, const struct relay_peer *p)
 {
     return f->balances && p->is_verified && p->silent_ns >= SMALL_TEST_NS;
@@ -435,14 +459,17 @@ bool relay_fsm_plan(const struct relay_fsm *f, struct mono now, const struct rel
             ret[i] |= needs_small_test(f, p) ? RELAY_TEST | RELAY_SMALL : RELAY_TEST;
         if (p->nudges > 0 && !mono_before(now, p->nudge_at) && !mono_before(now, f->hold_until))
             ret[i] |= RELAY_NUDGE;
-        if (p->has_stale_flows && i >= order->responsive) /* no guess can bring them back */
+        /* Forget its flows only when it is no longer guessed, because a guess would bring them
+         * back. */
+        if (p->has_stale_flows && i >= order->responsive)
             ret[i] |= RELAY_FORGET;
         has_work = has_work || ret[i] != 0;
     }
     return has_work;
 }
 
-/* A test waits up to a round for its turn. That delay counts towards the next gap. */
+/* Schedules the next routine test. A test waits up to a round for its turn, and that delay counts
+ * towards the next gap. */
 static void note_routine(struct relay_fsm *f, struct relay_peer *p)
 {
     const int64_t late_ns = mono_sub(f->read, f->routine_at);
@@ -511,8 +538,8 @@ static void append(struct relay_order *order, const struct relay_peer *p, struct
     order->asked += v.rank <= RELAY_NOT_AWAITED;
 }
 
-/* A peer that has sent no hello since our start may have shut down, so it is the last of its rank.
- */
+/* Orders the peers by their rank. One that has sent no hello since our start may have shut down, so
+ * it is the last of its rank. */
 void relay_fsm_order(const struct relay_fsm *f, struct relay_order *ret)
 {
     ret->count = ret->responsive = ret->awaited = ret->asked = 0;

@@ -137,7 +137,8 @@ static bool can_run(const struct relay_link *l, struct mono now)
     return l->self.ip.family != IP_NONE && !mono_before(now, l->retry_at);
 }
 
-/* The first round only reads, to learn the peers of the previous speaker. */
+/* Whether the next round writes the table. The first round only reads, to learn the peers of the
+ * previous speaker. */
 static bool must_write(const struct relay_link *l, struct mono now)
 {
     const struct relay_table *t = &l->round.table;

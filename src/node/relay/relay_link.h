@@ -9,27 +9,29 @@
 struct relay_link {
     char name[IFNAMSIZ];
     enum ip_family family;
-    struct mono needed;   /* when clients could last arrive here */
-    struct ip test_to;    /* one of their LoadBalancer IPs */
-    struct ip_list pools; /* sorted IPs that stand for those of their pools that we may announce */
+    struct mono needed; /* when a survey last found that clients can arrive here */
+    struct ip test_to;  /* a LoadBalancer IP of this link, to which tests go */
+    /* One IP for each pool of this link that this node may announce; sorted. */
+    struct ip_list pools;
 
     uint32_t ifindex; /* 0: it is gone, or not Ethernet */
     uint32_t carrier_ups;
     uint16_t mtu, least_mtu; /* as in struct relay_table */
-    struct relay_host self;  /* IP_NONE: it has no address in a subnet */
+    /* This node on the link. The IP is IP_NONE if the interface has no address in a subnet. */
+    struct relay_host self;
     struct relay_fsm fsm;
     struct relay_shares shares; /* borrowed */
-    uint64_t shares_hash;       /* at the last write */
-    struct mono hold_until;     /* likewise */
+    uint64_t shares_hash;       /* relay_shares_hash at the last write */
+    struct mono hold_until;     /* relay_fsm_hold_until at the last write */
 
     struct mono renew_at; /* unset: the table must be written now */
     struct mono retry_at; /* after an error */
     int error;
     bool has_table;
-    bool has_new_ips;  /* the last round has written them */
+    bool has_new_ips;  /* the last round has written a changed list of IPs */
     bool has_gap;      /* the last round may have missed connections in RELAY_OPENED_SET */
     bool has_run;      /* a round has ended */
-    bool is_inherited; /* the first one has found the table of an earlier speaker */
+    bool is_inherited; /* the first round has found the table of an earlier speaker */
 
     bool is_running; /* the rules process has not answered yet */
     struct relay_round round;
@@ -41,12 +43,13 @@ void relay_link_free(struct relay_link *l);
 /* Reads the interface's index and addresses. Uses `preferred` if the interface has that address.
  * Returns whether the interface has changed. */
 bool relay_link_refresh(struct relay_link *l, const struct interfaces *all, struct ip preferred);
-/* Whether the host is another one in a subnet of this link. */
+/* Whether the host is in a subnet of this link, and is not this node itself. */
 bool relay_link_reaches(const struct relay_link *l, const struct interfaces *all,
                         const struct relay_host *host);
-/* Why this node cannot forward here, as a constant; NULL if it can. */
+/* Returns a constant text that says why this node cannot forward here, or NULL if it can. */
 const char *relay_link_obstacle(const struct relay_link *l);
-bool relay_link_was_never_usable(const struct relay_link *l); /* since it has no address */
+/* Whether the link has no address, and has never had a round. */
+bool relay_link_was_never_usable(const struct relay_link *l);
 /* Whether a round would write the table or send packets. */
 bool relay_link_has_work(const struct relay_link *l, struct mono now);
 

@@ -11,7 +11,8 @@
 #define HURRIED_HELLO_NS (HURRY_NS / 4)
 #define HELLO_NS (2 * NS_PER_SEC)
 
-/* Speakers in other subnets never reply, so each hello delays the next greeting. */
+/* Each hello delays the next greeting by this much, because speakers in other subnets never reply
+ * and would be greeted for ever. */
 #define HURRIED_HELLO_COST_NS (10 * NS_PER_MS)
 #define HELLO_COST_NS (250 * NS_PER_MS)
 
@@ -90,7 +91,8 @@ void relay_members_tell_loss(struct relay_members *m, struct mono now)
     relay_members_tell_shadows(m, now, m->adopts);
 }
 
-/* The peers extend the hold while they adopt. */
+/* Whether any link holds unknown packets. The peers extend the hold while they adopt
+ * connections. */
 static bool holds_packets(const struct relay_links *links, struct mono now)
 {
     for (size_t i = 0; i < links->count; i++) {
@@ -128,7 +130,8 @@ int64_t relay_members_pause_ns(const struct relay_members *m, struct mono now)
 
 /* --- after a boot --- */
 
-/* Only a speaker that has found kube-proxy's rules sends hellos. */
+/* Returns whether the link could forward. A peer's hello shows that kube-proxy runs there, because
+ * only a speaker that has found its rules sends one. */
 static enum relay_readiness readiness_of(const struct relay_members *m, const struct relay_link *l,
                                          bool is_active)
 {
@@ -182,7 +185,7 @@ static void greet(struct census *c, const char *node, struct relay_peer *p)
         p->needs_hello = false;
 }
 
-/* Why we cannot rely on that node, or NULL. */
+/* Returns why we cannot rely on that peer, which the caller frees, or NULL. */
 static char *fault_of(const struct census *c, const struct relay_peer *p)
 {
     const struct relay_link *l = c->link;
@@ -216,7 +219,8 @@ bool relay_member_has_left(const struct membership *m, const char *node)
     return membership_loss(m, node, &has_left, &silent_ns) && has_left;
 }
 
-/* A shutdown can take longer than gossip remembers the node. */
+/* Returns the state of a peer in the membership. `has_left` keeps a peer in the state LEFT, because
+ * a shutdown can take longer than gossip remembers the node. */
 static enum relay_member state_of(const struct membership *m, const struct known_node *n,
                                   const struct relay_peer *p)
 {
@@ -302,7 +306,7 @@ static void plan_next_greeting(struct relay_members *m, struct mono now, int64_t
         m->hello_at = mono_add(now, cost_ns > HELLO_NS ? cost_ns : HELLO_NS);
 }
 
-/* A fault of our own link comes first, because it names the remedy. */
+/* An obstacle on our own link is reported before that of a peer, because it names the remedy. */
 char *relay_members_check(struct relay_members *m, struct mono now)
 {
     const bool is_blocked = relay_links_are_blocked(m->links);

@@ -20,7 +20,8 @@ static uint8_t place_of(const struct relay_fsm *f, const struct relay_order *ord
     return RELAY_NO_PEER;
 }
 
-/* A restarted speaker learns the names of its peers from their next hellos. */
+/* Whether a verified peer has no name yet. A restarted speaker learns the names of its peers from
+ * their next hellos. */
 static bool has_unnamed(const struct relay_fsm *f)
 {
     for (const struct relay_peer *p = f->peers; p < f->peers + f->count; p++) {
@@ -67,7 +68,8 @@ static struct bucket_node bucket_node_of(const struct relay_share *s, size_t i,
     return (struct bucket_node){name, s->pods[i], s->is_fit[i] && is_reached, place};
 }
 
-/* A port that `keeps` gets all its buckets from the kernel. */
+/* Returns the target of each bucket. With `keeps`, none has one yet, because the port gets all of
+ * them from the kernel. */
 static uint8_t *buckets_of(const struct relay_share *s, const struct relay_fsm *f,
                            const struct relay_order *order, bool keeps, struct arena *a)
 {

@@ -14,8 +14,11 @@ struct relay_share {
     size_t ip_count;
     const struct relay_port *ports; /* only `protocol` and `port` are set */
     size_t port_count;
-    struct string_list nodes; /* decide_steering, or those of struct balance_targets */
-    const char *self;         /* our node if the Service is balanced; NULL: it has one target */
+    /* Its possible targets, from decide_steering or struct balance_targets. */
+    struct string_list nodes;
+    /* The name of this node if the Service is balanced. It is NULL if the Service has one
+     * target. */
+    const char *self;
     const uint32_t *pods;
     const bool *is_fit;
 };
@@ -25,7 +28,8 @@ struct relay_shares {
     size_t count;
 };
 
-/* `order` is the current one of `f`. */
+/* Returns the first of the nodes that is a responsive peer, or else the first that is still
+ * awaited. `order` is the current order of `f`. */
 struct relay_target relay_target_of(const struct relay_fsm *f, const struct relay_order *order,
                                     const struct string_list *nodes, struct mono now);
 
@@ -33,5 +37,5 @@ struct relay_target relay_target_of(const struct relay_fsm *f, const struct rela
 struct relay_port *relay_shares_ports(struct relay_shares all, const struct relay_fsm *f,
                                       enum ip_family family, struct mono now, struct arena *a,
                                       size_t *ret_count);
-/* Changes whenever those ports do. */
+/* Returns a hash that changes whenever those ports do. */
 uint64_t relay_shares_hash(struct relay_shares all, const struct relay_fsm *f, struct mono now);

@@ -3,9 +3,15 @@
 
 #define SUSPECT_NS (RELAY_ROUND_NS / 2)
 #define GIVE_UP_ALIVE_NS (30 * NS_PER_SEC)
-#define GIVE_UP_OFF_NS (150 * NS_PER_MS) /* the membership has already probed it for a second */
-#define DOUBT_NS (2 * NS_PER_SEC)        /* on a full link, a peer can seem dead for a moment */
-#define SETTLED_NS (2 * NS_PER_SEC)      /* the other nodes have tested it by then */
+/* The patience with a peer that `is_off`. It is short, because the membership has already probed it
+ * for a second. */
+#define GIVE_UP_OFF_NS (150 * NS_PER_MS)
+/* How long a peer that seems dead is still trusted. On a full link, that can happen for a
+ * moment. */
+#define DOUBT_NS (2 * NS_PER_SEC)
+/* How long a peer must be alive to get its connections back. The other nodes have tested it by
+ * then. */
+#define SETTLED_NS (2 * NS_PER_SEC)
 #define UDP_WAIT_NS (3 * NS_PER_SEC)
 #define FLAP_NS (60 * NS_PER_SEC)
 
@@ -36,11 +42,13 @@ struct relay_verdict relay_judge(const struct relay_peer *p, struct mono now)
              : v.is_gone || v.is_suspect                                 ? RELAY_ASKED_LAST
                                                                          : RELAY_ASKED_FIRST;
     v.patience_ns = v.is_off ? GIVE_UP_OFF_NS : is_trusted ? GIVE_UP_ALIVE_NS : RELAY_GIVE_UP_NS;
-    /* A node that shuts down still serves its own Pods, so only the adopted flows are forgotten. */
+    /* The flows of a dead node are lost, unless it returns tests. A node that shuts down still
+     * serves its own Pods, so its flows count as lost only until the adopted ones are forgotten. */
     v.is_lost = p->shadow_epoch != 0 &&
                 (is_dead ? !answers : v.is_gone && (p->has_adopted_flows || p->has_stale_flows));
-    /* A UDP client gets no error from a node that answers our tests but cannot reach the Pod. So
-     * flows wait only briefly for a node that is gone, and not for one that keeps failing. */
+    /* UDP flows wait only briefly for a node that is gone, and not at all for one that keeps
+     * failing. A UDP client gets no error from a node that answers our tests but cannot reach the
+     * Pod. */
     v.keeps_udp =
         p->drain != RELAY_DRAINED_BY_FORCE && (!v.is_gone || (!flaps && age_ns < UDP_WAIT_NS));
     return v;

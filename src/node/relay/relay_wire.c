@@ -62,7 +62,8 @@ int relay_hello_read(struct relay_hello *ret, struct rd *r)
         h.shadow_epoch = rd_u32(r);
         h.shares_closes = r->left > 0 && (rd_u8(r) & SHARES_CLOSES) != 0;
     }
-    if (r->bad || len == 0 || strlen(h.node) != len || (h.host.mac[0] & 1) != 0) /* multicast */
+    /* The last check is for a multicast MAC address. */
+    if (r->bad || len == 0 || strlen(h.node) != len || (h.host.mac[0] & 1) != 0)
         return -EBADMSG;
     *ret = h;
     return 0;

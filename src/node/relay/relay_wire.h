@@ -20,11 +20,12 @@ enum { RELAY_NAME_SIZE = 256, RELAY_HELLO_MAX = 33 + RELAY_NAME_SIZE };
 
 struct relay_hello {
     bool wants_reply;
-    bool is_blocked;       /* clients also arrive on a link where the sender has no address */
-    bool takes_udp;        /* it learns the UDP flows of its peers */
-    bool hears_leaving;    /* it takes connections from a speaker that has left the gossip */
-    bool shuts_down;       /* its node does, so its connections must be adopted */
-    bool adopts;           /* it does; with `shuts_down`, it waits for the others to */
+    bool is_blocked;    /* clients also arrive on a link where the sender has no address */
+    bool takes_udp;     /* it learns the UDP flows of its peers */
+    bool hears_leaving; /* it takes connections from a speaker that has left the gossip */
+    bool shuts_down;    /* its node shuts down, so its connections must be adopted */
+    /* It is adopting connections. With `shuts_down`, it waits for the others to adopt its own. */
+    bool adopts;
     bool shares_closes;    /* it understands FINs in shadows, HANDOFF_CLOSED, and copied SYNs */
     bool has_lost_entries; /* its connections must be adopted, although it runs */
     uint32_t shadow_epoch; /* shadows_epoch; 0: it neither sends nor keeps shadows */

@@ -4,21 +4,25 @@
 #include "base/macro.h"
 
 #define REPEAT_NS (200 * NS_PER_MS)
-#define REPLY_NS NS_PER_SEC /* after that, the lookup is too old for a release */
+/* How long to wait for a reply. After that, the lookup is too old for a release. */
+#define REPLY_NS NS_PER_SEC
 #define RETRY_NS (500 * NS_PER_MS)
-#define SAME_SYN_NS (100 * NS_PER_MS) /* the kernel reports an age, a little late */
+/* Reports of a SYN within this time are the same SYN. The kernel only gives its age, a little
+ * late. */
+#define SAME_SYN_NS (100 * NS_PER_MS)
 
 enum {
     ENDED_MAX = 1024,
-    WINDOW = 256, /* connections under way. Their messages fit into a socket's default buffer. */
-    TRIES = 8,    /* lookups, until a failed connection waits for the next pass */
+    /* The most connections under way. Their messages fit into a socket's default buffer. */
+    WINDOW = 256,
+    TRIES = 8,        /* the most lookups before a failed connection waits for the next pass */
     CLAIM_TRIES = 30, /* the same for a claim, which can take 10 s */
 };
 
 /* What a record waits for, in any state. */
 enum queue {
     NEW = SHADOW_RESTING + 1,
-    OLD, /* like NEW, but those must not wait for these */
+    OLD, /* waits for a lookup like NEW, but at a lower priority */
     LOOKING,
     SENT,
     FAILED,
@@ -27,7 +31,7 @@ enum queue {
 enum state {
     RELEASING, /* our entry must be deleted */
     CLAIMING,  /* the Pod's node has adopted the connection */
-    ASKING,    /* it has no confirmed shadow */
+    ASKING,    /* the Pod's node has no confirmed shadow */
     PROTECTED,
 };
 
@@ -38,7 +42,7 @@ static const enum handoff_step steps[SHADOW_ENTRY_STATES] = {[RELEASING] = SHADO
 
 enum input { REFUSED, NOT_YET, TOKEN, KEPT, ADOPTED, RETURNED, CLOSED, INPUTS };
 
-/* Any other reply, an error and a timeout are all REFUSED. */
+/* The input for each result. Any other reply, an error and a timeout are all REFUSED. */
 static const enum input inputs[HANDOFF_RESULTS] = {
     [HANDOFF_NO_PEER] = NOT_YET, [HANDOFF_UNCONFIRMED] = TOKEN, [HANDOFF_OK] = KEPT,
     [HANDOFF_KNOWN] = ADOPTED,   [HANDOFF_RETURNED] = RETURNED, [HANDOFF_RETURNED_IDLE] = RETURNED,
@@ -76,19 +80,19 @@ void shadow_entry_done(struct shadow_entry *e)
         shadow_work_done(&e->due[i]);
 }
 
-/* Our attempts are even, and tokens are odd. */
+/* Returns a record to ASKING, with a new attempt. Our attempts are even, and tokens are odd. */
 static void start_over(struct shadow_entry *e, struct shadow *s, struct handoff_flow *f)
 {
     f->attempt = e->attempt += 2;
-    f->fins = 0; /* they may be those of an earlier connection */
+    f->fins = 0; /* the FINs may be those of an earlier connection */
     f->result = HANDOFF_UNCONFIRMED;
     s->state = ASKING;
     s->tries = 0;
     shadow_set_flow(&e->table, s, f);
 }
 
-/* A peer that has been away may have missed a reset. It would adopt the dead connection, and
- * capture the client's next one. */
+/* Tells the peer that a connection has ended, now or when it returns. A peer that has been away may
+ * have missed a reset. It would adopt the dead connection, and capture the client's next one. */
 static void note_end(struct shadow_entry *e, const struct shadow *s)
 {
     struct handoff_flow f = shadow_flow(s);
@@ -101,7 +105,8 @@ static void note_end(struct shadow_entry *e, const struct shadow *s)
         e->hooks.send(e->hooks.arg, s->peer, &f);
         return;
     }
-    e->ended.count %= ENDED_MAX; /* that peer may never return */
+    /* Start over when the list is full, because that peer may never return. */
+    e->ended.count %= ENDED_MAX;
     shadow_work_add(&e->ended, (struct shadow_cause){.peer = s->peer}, &f);
 }
 
@@ -128,7 +133,9 @@ bool shadow_entry_on_opened(struct shadow_entry *e, const struct handoff_flow *f
     if (s == NULL)
         return false;
     s->syn_at = syn;
-    if (s->peer != 0 && s->state != PROTECTED) /* the lookup shows whether it has ended */
+    /* Keep the earlier connection and its peer, so that the lookup can show whether it has
+     * ended. */
+    if (s->peer != 0 && s->state != PROTECTED)
         unknown = shadow_flow(s);
     else
         s->peer = 0;
@@ -147,14 +154,16 @@ void shadow_entry_on_peer(struct shadow_entry *e, uint64_t peer)
         if (s->peer != peer && s->peer != 0)
             continue;
         f = shadow_flow(s);
-        if (s->peer == 0 && f.result != HANDOFF_NO_ENDPOINT) /* the peer may have that Pod */
+        /* Of the records without a peer, retry those of unlisted Pods, which this peer may have. */
+        if (s->peer == 0 && f.result != HANDOFF_NO_ENDPOINT)
             continue;
         start_over(e, s, &f);
         shadow_move(&e->table, s, s->queue == NEW ? NEW : OLD);
     }
 }
 
-/* The Pod's node may not know a new Pod or IP yet, and messages get lost. */
+/* Whether a failure may be temporary. The Pod's node may not know a new Pod or IP yet, and messages
+ * get lost. */
 static bool may_pass(enum handoff_result r)
 {
     return r == HANDOFF_NO_ENDPOINT || r == HANDOFF_NO_ANSWER || r == HANDOFF_NO_PEER ||
@@ -187,7 +196,8 @@ static void advance(struct shadow_entry *e, struct mono now, struct shadow *s,
 {
     struct transition next = transitions[inputs[result]][s->state];
 
-    if (next.state == CLAIMING && s->state != CLAIMING) /* a repeated reply is none to the claim */
+    /* A claim gets a new attempt, so that a repeated earlier reply does not count as its answer. */
+    if (next.state == CLAIMING && s->state != CLAIMING)
         f.attempt = e->attempt += 2;
     if (next.state == PROTECTED)
         s->tries = 0;
@@ -204,7 +214,8 @@ static void advance(struct shadow_entry *e, struct mono now, struct shadow *s,
     shadow_move(&e->table, s, next.queue);
 }
 
-/* A connection that packets could not reach on the Pod's node gets no confirmed shadow. */
+/* The token is not returned if packets could not reach the connection on the Pod's node, so that
+ * its shadow is never confirmed. */
 void shadow_entry_on_reply(struct shadow_entry *e, struct mono now, uint64_t peer,
                            const struct handoff_flow *f)
 {
@@ -216,7 +227,7 @@ void shadow_entry_on_reply(struct shadow_entry *e, struct mono now, uint64_t pee
         return;
     own = shadow_flow(s);
     if (!handoff_flow_is_same(&own, f) || is_token == (f->attempt == own.attempt))
-        return; /* it is late, or repeats the token */
+        return; /* the reply is late, or repeats the token */
     if (is_token && s->state != CLAIMING && s->obstacle != HANDOFF_OK) {
         advance(e, now, s, own, s->obstacle);
         return;
@@ -259,7 +270,8 @@ struct mono shadow_entry_tick(struct shadow_entry *e, struct mono now)
     return t->lengths[SENT] + t->lengths[FAILED] > 0 ? e->repeat_at : (struct mono){0};
 }
 
-/* A peer that does not answer can hold up only half of the window with old connections. */
+/* Returns the next record to look up, or NULL. Old connections get only half of the window, so that
+ * a peer that does not answer cannot hold up new ones. */
 static struct shadow *next_to_look_up(struct shadow_entry *e, struct mono now)
 {
     struct shadow_table *t = &e->table;
@@ -282,7 +294,8 @@ void shadow_entry_next(struct shadow_entry *e, struct mono now, struct shadow_wo
         const struct handoff_flow f = shadow_flow(s);
         struct shadow_work *w = &e->due[s->state];
 
-        /* Without a speaker, a liberal entry would capture the client's next connection. */
+        /* A speaker that leaves drops its claims. Without a speaker, the liberal entry would
+         * capture the client's next connection. */
         if (e->is_leaving && s->state == CLAIMING) {
             s->state = ASKING;
             shadow_move(&e->table, s, SHADOW_RESTING);
@@ -296,7 +309,8 @@ void shadow_entry_next(struct shadow_entry *e, struct mono now, struct shadow_wo
     (void)shadow_work_take(e->due, SHADOW_ENTRY_STATES, ret); /* the caller looks at the count */
 }
 
-/* An obstacle does not stop the message, because the Pod's node may have adopted the connection. */
+/* Sends the shadow or the claim after a lookup. It does so even if there is an obstacle, because
+ * the Pod's node may have adopted the connection. */
 static void on_lookup(struct shadow_entry *e, struct mono now, struct shadow *s,
                       struct handoff_flow f)
 {
@@ -335,7 +349,9 @@ void shadow_entry_on_kernel(struct shadow_entry *e, struct mono now, const struc
     for (const struct handoff_flow *f = w->flows; f < w->flows + w->count; f++) {
         struct shadow *s = shadow_find(&e->table, f);
 
-        if (s->queue != LOOKING) /* the result may be older than the event that has moved it */
+        /* Skip a record that an event has moved meanwhile, because the result may be older than
+         * that event. */
+        if (s->queue != LOOKING)
             continue;
         if (f->result == HANDOFF_UNTRACKED && f->fins == FINS_OF_BOTH)
             note_end(e, s);

@@ -50,7 +50,8 @@ bool shadow_peers_read(struct shadow_peers *p, const struct peer_states *states,
         for (const struct relay_peer *peer = f->peers; peer < f->peers + f->count; peer++)
             add(p, handoff_id_of(peer->node), peer, now);
     }
-    /* The links forget a node that sends no hellos, and its claims can overtake its first one. */
+    /* Add what the membership knows about silent nodes and new ones. The links forget a node that
+     * sends no hellos, and the claims of one that returns can overtake its first hello. */
     MAP_EACH (&states->peers, e) {
         const struct known_node *n = e->value;
         const bool is_dead = n->health.state == PEER_DEAD;

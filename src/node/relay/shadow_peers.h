@@ -7,8 +7,9 @@
 
 struct shadow_peer {
     uint64_t id;
-    uint64_t
-        version; /* 0: it hears no shadows. It changes with its epoch and its verified links. */
+    /* It changes with the peer's epoch and its verified links, and is 0 if the peer accepts no
+     * shadows. */
+    uint64_t version;
     enum shadow_health health;
     bool shares_closes;
 };

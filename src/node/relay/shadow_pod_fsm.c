@@ -3,16 +3,22 @@
 
 #include "base/macro.h"
 
-#define CLAIM_NS (15 * NS_PER_SEC) /* an entry node that returns claims within about 5 s */
-#define TOKEN_NS NS_PER_SEC /* a claim is as old as its token, and no node reboots in this time */
+/* How long to wait for the claim of an entry node that has returned. It usually comes within 5
+ * s. */
+#define CLAIM_NS (15 * NS_PER_SEC)
+/* How long the token of a claim is valid. A claim is no older than its token, and no node reboots
+ * in this time. */
+#define TOKEN_NS NS_PER_SEC
 
 enum {
-    BATCH = 2048, /* each freeze waits for the kernel, but an adoption stops only between batches */
+    /* The most connections in one request. Each freeze waits for the kernel, so batches are large,
+     * but an adoption can stop only between them. */
+    BATCH = 2048,
     HEARD_MAX = 4096,
     ADOPTION_TRIES = 3,
 };
 
-enum { ORPHANED = SHADOW_RESTING + 1 }; /* a queue of `kept` */
+enum { ORPHANED = SHADOW_RESTING + 1 }; /* the queue of `kept` that waits for adoption */
 
 /* A source port has at most one record. From ADOPTED on, it is in the table `adopted`. */
 enum state {
@@ -72,7 +78,8 @@ static bool is_orphaned(const struct shadow_pod *p, const struct shadow *s)
     return s->state == CONFIRMED && is_peer(p, s, SHADOW_PEER_DEAD);
 }
 
-/* NULL if the source port has no record, or that of another connection. */
+/* Returns the record of this connection and peer. That is NULL if the source port has no record, or
+ * that of another connection. */
 static struct shadow *find(const struct shadow_pod *p, uint64_t peer, const struct handoff_flow *f)
 {
     struct shadow *s = shadow_find(&p->kept, f);
@@ -93,7 +100,8 @@ static struct shadow *enter(struct shadow_pod *p, uint64_t peer, struct handoff_
 
     shadow_drop(&p->kept, shadow_find(&p->kept, &f));
     shadow_drop(&p->adopted, shadow_find(&p->adopted, &f));
-    if (state >= ADOPTED && p->adopted.records.count == SHADOWS_MAX) /* a claim brings it back */
+    /* Make room by dropping the oldest record. A claim would bring it back. */
+    if (state >= ADOPTED && p->adopted.records.count == SHADOWS_MAX)
         shadow_drop(&p->adopted, shadow_first(&p->adopted, SHADOW_RESTING));
     f.attempt = p->token += 2;
     f.result = replies[state];
@@ -122,8 +130,8 @@ static bool has_fresh_token(const struct shadow *s, struct mono now)
     return mono_is_set(s->token_at) && mono_sub(now, s->token_at) < TOKEN_NS;
 }
 
-/* The entry node repeats a message until it gets a reply. On a busy node, the copies would make
- * every later reply too late. */
+/* Whether the request already has this message. The entry node repeats a message until it gets a
+ * reply, and on a busy node the copies would make every later reply too late. */
 static bool has_message(const struct shadow_work *w, struct shadow_cause c,
                         const struct handoff_flow *f)
 {
@@ -138,8 +146,8 @@ static bool has_message(const struct shadow_work *w, struct shadow_cause c,
     return false;
 }
 
-/* In a claim, the token proves that the entry node has made its entry liberal after this adoption,
- * and that it still had the entry a moment ago. */
+/* Handles a shadow or a claim. The token in a claim proves that the entry node has made its entry
+ * liberal after this adoption, and that it still had the entry a moment ago. */
 void shadow_pod_on_shadow(struct shadow_pod *p, struct mono now, uint64_t peer,
                           const struct handoff_flow *f)
 {
@@ -150,7 +158,7 @@ void shadow_pod_on_shadow(struct shadow_pod *p, struct mono now, uint64_t peer,
     enum handoff_step step = SHADOW_GIVE_BACK;
 
     if (has_token && s->state == TAGGED) {
-        (void)enter(p, peer, *f, CONFIRMED); /* it had room before */
+        (void)enter(p, peer, *f, CONFIRMED); /* cannot fail, since it replaces a record */
         reply(p, peer, *f, HANDOFF_OK);
         return;
     }
@@ -158,7 +166,8 @@ void shadow_pod_on_shadow(struct shadow_pod *p, struct mono now, uint64_t peer,
           is_peer(p, s, SHADOW_PEER_ALIVE))) {
         cause.admission =
             f->fins == FINS_OF_BOTH ? HANDOFF_UNTRACKED : p->hooks.admit(p->hooks.arg, peer, f);
-        if (s != NULL && cause.admission == HANDOFF_NO_ENDPOINT) /* it outlasts the Pod's listing */
+        /* An existing record stays when its Pod leaves the EndpointSlices. */
+        if (s != NULL && cause.admission == HANDOFF_NO_ENDPOINT)
             cause.admission = HANDOFF_OK;
         step = cause.admission == HANDOFF_OK ? SHADOW_TAG : SHADOW_VERIFY;
     }
@@ -191,7 +200,8 @@ static void reply_with_state(struct shadow_pod *p, struct mono now, struct shado
     reply(p, s->peer, f, is_claimed ? HANDOFF_UNCONFIRMED : replies[s->state]);
 }
 
-/* To a claim, HANDOFF_NO_PEER would mean that it must be repeated. */
+/* Returns the reply for a connection that has no record. A claim never gets the result of the
+ * admission, because HANDOFF_NO_PEER would mean that it must be repeated. */
 static enum handoff_result refusal_of(struct shadow_cause c, enum handoff_result found)
 {
     if (c.admission != HANDOFF_OK && !c.is_claim)
@@ -237,7 +247,8 @@ static bool take_renewals(struct shadow_pod *p, struct mono now, struct shadow_w
     return shadow_work_take(p->renewals, ARRAY_SIZE(p->renewals), ret);
 }
 
-/* A renewal comes before the messages, because a late one loses the connection. */
+/* Adoptions come first. Renewals come before the messages, because a late one loses the
+ * connection. */
 void shadow_pod_next(struct shadow_pod *p, struct mono now, struct shadow_work *ret)
 {
     struct shadow *s;
@@ -247,7 +258,8 @@ void shadow_pod_next(struct shadow_pod *p, struct mono now, struct shadow_work *
         if (is_orphaned(p, s))
             add_record(ret, SHADOW_ADOPT, s);
     }
-    if (ret->count > 0) /* these claims are older than this adoption */
+    /* Drop the waiting give-backs, because their claims are older than this adoption. */
+    if (ret->count > 0)
         shadow_work_done(&p->heard[0]);
     if (ret->count > 0 || take_renewals(p, now, ret) ||
         shadow_work_take(p->heard, ARRAY_SIZE(p->heard), ret))

@@ -21,12 +21,16 @@ struct shadow_pod_hooks {
 
 struct shadow_pod {
     struct shadow_pod_hooks hooks;
-    struct shadow_table kept;                 /* the result is HANDOFF_OK or HANDOFF_UNCONFIRMED */
-    struct shadow_table adopted;              /* until the entry node has had time to claim them */
-    struct shadow_work heard[3], renewals[2]; /* by their steps */
+    /* The shadows, whose result is HANDOFF_OK or HANDOFF_UNCONFIRMED. */
+    struct shadow_table kept;
+    /* The adopted connections, until the entry node has had time to claim them. */
+    struct shadow_table adopted;
+    /* Requests that wait for the kernel, by their steps. */
+    struct shadow_work heard[3], renewals[2];
     uint32_t token;
-    int64_t renew_ns; /* at most, between renewals of an adopted entry; the caller sets it */
-    uint64_t adoptions, failures, returns; /* of connections */
+    /* The longest time between renewals of an adopted entry. The caller sets it. */
+    int64_t renew_ns;
+    uint64_t adoptions, failures, returns; /* counts of connections */
 };
 
 void shadow_pod_init(struct shadow_pod *p, struct shadow_pod_hooks hooks, uint32_t random);
@@ -34,9 +38,9 @@ void shadow_pod_done(struct shadow_pod *p);
 
 void shadow_pod_on_shadow(struct shadow_pod *p, struct mono now, uint64_t peer,
                           const struct handoff_flow *f);
-void shadow_pod_on_death(struct shadow_pod *p); /* of any peer */
+void shadow_pod_on_death(struct shadow_pod *p); /* call it when any peer has died */
 
-/* Fills the empty request, if there is work. The second function must follow before the next call.
- */
+/* The first function fills the empty `ret` with the next request to the kernel, if there is work.
+ * The second takes its results, and must follow before the next request. */
 void shadow_pod_next(struct shadow_pod *p, struct mono now, struct shadow_work *ret);
 void shadow_pod_on_kernel(struct shadow_pod *p, struct mono now, const struct shadow_work *w);

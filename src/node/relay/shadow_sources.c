@@ -17,7 +17,8 @@ static void check_interface(const struct interface *i, void *arg)
         s->found = i->ifindex;
 }
 
-/* A deprecated address is not `usable`, but it keeps its entries. */
+/* Looks for the address on an interface that is up. It need not be `usable`, because a deprecated
+ * address keeps its conntrack entries. */
 static void check_address(const struct host_address *a, void *arg)
 {
     struct search *s = arg;

@@ -14,7 +14,7 @@ struct shadow_sources {
     size_t count, cap;
 };
 
-/* It ignores an address that this node does not have. */
+/* Adds an address, unless this node does not have it. */
 void shadow_sources_add(struct shadow_sources *s, const struct interfaces *all, struct ip ip);
 /* Removes one address that is gone, or whose interface was replaced. Returns false without one. */
 bool shadow_sources_take_lost(struct shadow_sources *s, const struct interfaces *all,

@@ -25,7 +25,7 @@ void shadow_table_done(struct shadow_table *t)
     map_done(&t->records);
 }
 
-/* The two ends of either key are neighbors in the encoded flow. */
+/* Returns the key within an encoded flow, in which the two ends of either key are adjacent. */
 static struct rd key_in(const struct shadow_table *t, const uint8_t *flow)
 {
     const size_t len = flow[0] == IP_V4 ? 2 * (4 + 2) : 2 * (16 + 2);
@@ -69,7 +69,7 @@ struct shadow *shadow_add(struct shadow_table *t, const struct handoff_flow *f)
     s->len = len;
     memcpy(s->flow, bytes, len);
     key = key_in(t, s->flow);
-    (void)map_put(&t->records, key.pos, key.left, s); /* it is new */
+    (void)map_put(&t->records, key.pos, key.left, s); /* the key is new */
     TAILQ_INSERT_TAIL(&t->queues[SHADOW_RESTING], s, link);
     t->lengths[SHADOW_RESTING]++;
     ++*count_of(t, s);
@@ -124,7 +124,7 @@ struct shadow *shadow_first(const struct shadow_table *t, uint8_t queue)
 struct shadow *shadow_next_in_pass(struct shadow_table *t, struct mono now, int64_t pause_ns)
 {
     const size_t count = t->records.count;
-    /* A full table must soon find its room again. */
+    /* A full table gets the shortest pause, so that it soon has room again. */
     const int64_t usual_ns = count == SHADOWS_MAX || (int64_t)count * CHECK_NS < SHADOW_PASS_NS
                                  ? SHADOW_PASS_NS
                                  : (int64_t)count * CHECK_NS;

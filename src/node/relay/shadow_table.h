@@ -8,7 +8,7 @@
 #include "base/mono.h"
 #include "requests/handoff_wire.h"
 
-/* Each record is in one queue. The state machines give the others their meaning. */
+/* Each record is in one queue. The state machines define the queues after SHADOW_RESTING. */
 enum { SHADOW_RESTING, SHADOW_QUEUES = 6 };
 
 /* A message of the entry node carries one of these commands in place of a result. */
@@ -28,7 +28,8 @@ struct shadow {
     };
     uint8_t state, queue, tries, len;
     uint8_t obstacle; /* enum handoff_result: why packets would not reach it on the Pod's node */
-    uint8_t flow[];   /* of handoff_flow_write, which needs a quarter of the memory */
+    /* The connection in the format of handoff_flow_write, which needs a quarter of the memory. */
+    uint8_t flow[];
 };
 
 /* A key is either the client with the Service, or the Pod with the source. */
@@ -39,30 +40,33 @@ struct shadow_table {
     struct map records;
     TAILQ_HEAD(, shadow) queues[SHADOW_QUEUES];
     size_t lengths[SHADOW_QUEUES];
-    size_t results[HANDOFF_RESULTS]; /* of the flows */
+    size_t results[HANDOFF_RESULTS]; /* the number of records with each result */
 
-    /* No message ends a record. A pass checks each resting one against the kernel. */
+    /* The state of the current pass, which checks each resting record against the kernel. That is
+     * how records end, since no message has to end one. */
     size_t pass_left, pass_above;
     struct mono pass_at;
 };
 
-void shadow_table_init(struct shadow_table *t, enum shadow_key key); /* it must not move then */
+/* Initializes a table, which must not move in memory afterwards. */
+void shadow_table_init(struct shadow_table *t, enum shadow_key key);
 void shadow_table_done(struct shadow_table *t);
 
 struct shadow *shadow_find(const struct shadow_table *t,
                            const struct handoff_flow *f); /* or NULL */
-/* The key must be new. Returns a resting record, or NULL if there are SHADOWS_MAX. */
+/* Adds a record whose key must be new. Returns it as resting, or NULL if there are already
+ * SHADOWS_MAX. */
 struct shadow *shadow_add(struct shadow_table *t, const struct handoff_flow *f);
 void shadow_drop(struct shadow_table *t, struct shadow *s); /* accepts NULL */
 struct handoff_flow shadow_flow(const struct shadow *s);
 void shadow_set_flow(struct shadow_table *t, struct shadow *s, const struct handoff_flow *f);
-void shadow_move(struct shadow_table *t, struct shadow *s, uint8_t queue); /* to its end */
+void shadow_move(struct shadow_table *t, struct shadow *s, uint8_t queue); /* appends it */
 struct shadow *shadow_first(const struct shadow_table *t, uint8_t queue);  /* or NULL */
 
 #define SHADOW_PASS_NS (15 * NS_PER_SEC)
-/* The next record of the pass, or NULL. The pause between passes grows with the table, up to
- * `pause_ns`. With 0, the limit is four minutes, and a pass also begins when the table has doubled.
- */
+/* Returns the next record of the current pass, or NULL. The pause between passes grows with the
+ * table, up to `pause_ns`. With 0, the limit is four minutes, and a pass also begins when the table
+ * has doubled. */
 struct shadow *shadow_next_in_pass(struct shadow_table *t, struct mono now, int64_t pause_ns);
 
 /* Why a flow is in a request. All but the first member are about a message that awaits a reply. */
@@ -75,7 +79,7 @@ struct shadow_cause {
 /* A request to the kernel. Start with zeros. */
 struct shadow_work {
     enum handoff_step step;
-    struct handoff_flow *flows;  /* the kernel changes them */
+    struct handoff_flow *flows;  /* the kernel's results replace them */
     struct shadow_cause *causes; /* of each flow */
     size_t count, cap;
     struct mono deadline;

@@ -9,7 +9,9 @@
 #include <errno.h>
 #include <stdio.h>
 
-enum { FIRST_PORT = 0x534c4200 }; /* the kernel assigns process IDs and negative numbers */
+/* Netlink addresses from here on are free. The kernel itself assigns only process IDs and negative
+ * numbers. */
+enum { FIRST_PORT = 0x534c4200 };
 
 void shadow_tag_done(struct shadow_tag *t)
 {

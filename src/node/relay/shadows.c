@@ -20,19 +20,25 @@
 #include <string.h>
 
 #define HOLD_WAIT_NS (20 * NS_PER_MS)
-#define TELL_NS (250 * NS_PER_MS)      /* between the hellos during an adoption */
-#define TELL_MAX_NS (30 * NS_PER_SEC)  /* a stuck adoption delays resets only this long */
-#define LIST_NS (600 * NS_PER_SEC)     /* finds connections whose SYN was not noted */
-#define LIST_FULL_NS (30 * NS_PER_SEC) /* while there is no room for all connections */
+#define TELL_NS (250 * NS_PER_MS) /* between the hellos during an adoption */
+/* The longest time for those hellos, so that a stuck adoption does not delay resets for ever. */
+#define TELL_MAX_NS (30 * NS_PER_SEC)
+/* Between listings of conntrack, which find the connections whose SYN was not noted. */
+#define LIST_NS (600 * NS_PER_SEC)
+#define LIST_FULL_NS (30 * NS_PER_SEC) /* the same, while there is no room for all connections */
 #define LIST_PAUSE_NS (2 * NS_PER_SEC)
 #define REST_NS (5 * NS_PER_SEC)
-#define SEEK_NS (5 * NS_PER_SEC) /* a Pod that no peer has can get connections for ever */
+/* Between searches for an unlisted Pod. It is long, because a Pod that no peer has can get
+ * connections for ever. */
+#define SEEK_NS (5 * NS_PER_SEC)
 #define WARN_NS (10 * NS_PER_SEC)
-#define RENEW_MIN_NS NS_PER_SEC /* a renewal also removes the entries of closed connections */
+/* The shortest time between renewals. They are frequent, because they also remove the entries of
+ * closed connections. */
+#define RENEW_MIN_NS NS_PER_SEC
 #define RENEW_EACH_NS (5 * NS_PER_MS)
 
 enum {
-    LIST_SHARE = 20,      /* listings take at most this fraction of the time */
+    LIST_SHARE = 20,      /* listings take at most one part in this many of the time */
     REPORTS_MAX = 2048,   /* connections that one turn of the loop takes from an inbox */
     INBOX_MAX = 16 << 20, /* bytes */
 };
@@ -60,13 +66,14 @@ struct shadows {
     struct shadow_work entry_work;
     struct shadow_sources sources;
     struct inbox opened, listed;
-    struct mono list_at, list_allowed, list_began; /* the last one is unset between listings */
-    size_t refused;                                /* connections, since the last listing */
+    /* When the next listing is due, when it may start, and when the current one began, if any. */
+    struct mono list_at, list_allowed, list_began;
+    size_t refused; /* connections without room, since the last listing */
 
     struct shadow_pod pod;
     struct shadow_work pod_work;
     struct mono adoption_began, told;
-    uint64_t adoptions, failures; /* before this adoption */
+    uint64_t adoptions, failures; /* the counts before this adoption */
     uint64_t returns_seen, returns_logged;
     struct log_limit warnings;
 };
@@ -76,7 +83,8 @@ static bool is_on(const struct shadows *s)
     return s != NULL && s->obstacle == HANDOFF_OK;
 }
 
-/* A speaker that has left the gossip takes all others for dead, so it is only an entry node. */
+/* Whether this node keeps shadows and adopts connections. A speaker that has left the gossip takes
+ * all others for dead, so it acts only as an entry node. */
 static bool judges(const struct shadows *s)
 {
     return is_on(s) && !s->members->is_leaving;
@@ -84,7 +92,9 @@ static bool judges(const struct shadows *s)
 
 /* --- hooks --- */
 
-/* An entry node of an earlier release deletes its entry if a claim gets HANDOFF_KNOWN. */
+/* Sends a message in the form that the peer understands. A build before 0.2.0 may lack
+ * `shares_closes`. It then gets no FINs, and HANDOFF_KNOWN for HANDOFF_CLOSED, because it deletes
+ * its entry if a claim gets that reply. */
 static void send_to(struct shadows *s, uint64_t peer, enum handoff_kind kind, struct handoff_flow f)
 {
     if (!shadow_peers_get(&s->peers, peer).shares_closes) {
@@ -95,7 +105,7 @@ static void send_to(struct shadows *s, uint64_t peer, enum handoff_kind kind, st
     handoff_post_send(&s->post, peer, kind, &f);
 }
 
-/* The peers answer this as in a hand-off. */
+/* Asks all peers which of them has the connection's Pod. They answer as in a hand-off. */
 static void seek(struct shadows *s, const struct handoff_flow *f)
 {
     const char *peers[RELAY_PEERS_MAX];
@@ -104,7 +114,8 @@ static void seek(struct shadows *s, const struct handoff_flow *f)
         send_to(s, handoff_id_of(peers[i]), HANDOFF_SEEK, *f);
 }
 
-/* A connection keeps its peer when its Pod leaves the EndpointSlices. */
+/* Implements shadow_entry_hooks.place. A connection keeps its peer when its Pod leaves the
+ * EndpointSlices. */
 static enum handoff_result place(void *arg, struct handoff_flow *f, uint64_t *peer)
 {
     struct shadows *s = arg;
@@ -202,8 +213,8 @@ static void warn_of_failure(struct shadows *s, const struct handoff_flow *f, int
                  F_S("error", strerror(error)), F_U("suppressed", s->warnings.suppressed));
 }
 
-/* Connections to the same IP and through the same node are reported together if they are adjacent.
- */
+/* Reports the results of an adoption. Adjacent connections to the same IP and through the same node
+ * are reported together. */
 static void report_adoptions(struct shadows *s, int error)
 {
     const struct relay_options *o = s->checks.options;
@@ -242,7 +253,7 @@ static void on_pod_work(void *arg, int result, struct rd rest)
 
 /* --- finding the connections --- */
 
-/* Returns whether more are left. */
+/* Passes some connections of the inbox to the state machine. Returns whether more are left. */
 static bool read_inbox(struct shadows *s, struct inbox *in)
 {
     struct rd r = rd_from(in->bytes.start, in->bytes.len);
@@ -254,7 +265,8 @@ static bool read_inbox(struct shadows *s, struct inbox *in)
 
         if (shadow_entry_on_opened(&s->entry, &f, syn))
             continue;
-        s->refused += in == &s->listed; /* the set reports a connection several times */
+        /* Count only listed connections, because the set of new ones reports each several times. */
+        s->refused += in == &s->listed;
         s->list_at = mono_earlier(s->list_at, mono_add(mono_now(), LIST_FULL_NS));
     }
     in->read = r.left > 0 ? in->bytes.len - r.left : 0;
@@ -299,7 +311,8 @@ void shadows_on_link(struct shadows *s, const struct relay_link *l)
 
 /* --- adoption --- */
 
-/* An entry that sees no ACKs gets the shorter of these timeouts. */
+/* Returns the longest safe time between renewals of an adopted entry. An entry that sees no ACKs
+ * gets the shorter of these two timeouts. */
 static int64_t renew_ns(void)
 {
     const uint32_t a = sysctl_number(CONNTRACK_SYSCTL "tcp_timeout_unacknowledged", 300);
@@ -309,8 +322,9 @@ static int64_t renew_ns(void)
     return (1 + (seconds < 300 ? seconds : 300)) * NS_PER_SEC / 4;
 }
 
-/* While these hellos arrive, the peers drop unknown packets instead of causing resets. The epoch
- * changes at the end, so that an entry node that only seemed dead sends its shadows again. */
+/* Sends hellos during an adoption, and finishes it. While these hellos arrive, the peers drop
+ * unknown packets instead of causing resets. The epoch changes at the end, so that an entry node
+ * that only seemed dead sends its shadows again. */
 static void note_adoption(struct shadows *s, struct mono now)
 {
     const bool adopts = s->pod_work.count > 0 && s->pod_work.step == SHADOW_ADOPT;
@@ -343,7 +357,8 @@ static void note_adoption(struct shadows *s, struct mono now)
     s->pod.renew_ns = quick_ns < s->pod.renew_ns ? quick_ns : s->pod.renew_ns;
 }
 
-/* A node that is dying can still answer a search, without knowing its connections any more. */
+/* Extends the hold in the kernel at once, and waits briefly for that. A node that is dying can
+ * still answer a search, without knowing its connections any more. */
 static void hold(struct shadows *s)
 {
     const struct relay_links *links = s->checks.links;
@@ -370,8 +385,10 @@ static void on_keeper(void *arg, uint64_t peer)
     shadow_entry_on_peer(&s->entry, peer);
     if (!is_keeper(s, peer))
         return;
-    s->list_at = mono_now();         /* the peer also needs those whose SYN was not noted */
-    handoff_checks_rest(&s->checks); /* it may have missed the search for an unlisted Pod */
+    /* List conntrack, because the peer also needs the connections whose SYN was not noted. */
+    s->list_at = mono_now();
+    /* Search for unlisted Pods again, because the peer may have missed the last search. */
+    handoff_checks_rest(&s->checks);
 }
 
 void shadows_on_members(struct shadows *s)
@@ -431,7 +448,8 @@ static void on_work(void *arg)
     handoff_post_flush(&s->post);
 }
 
-/* One line covers the connections of consecutive rounds. */
+/* Logs the connections that were given back, once a round adds no more. One line thus covers
+ * consecutive rounds. */
 static void log_returns(struct shadows *s)
 {
     if (s->returns_seen == s->pod.returns && s->returns_logged < s->pod.returns) {
@@ -461,7 +479,8 @@ void shadows_on_round(struct shadows *s)
         ask(s, (struct handoff_request){.step = SHADOW_THAW}, NULL);
     }
     log_returns(s);
-    if (judges(s) && !mono_is_set(s->adoption_began)) /* it would slow the adoption down */
+    /* A listing would slow down an adoption that is under way. */
+    if (judges(s) && !mono_is_set(s->adoption_began))
         list_if_due(s, now);
     on_work(s);
 }

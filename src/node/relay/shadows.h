@@ -36,27 +36,32 @@
 struct shadows;
 
 struct shadows_report {
-    enum handoff_result obstacle;        /* HANDOFF_OK, or why no connection is protected */
-    size_t connections[HANDOFF_RESULTS]; /* of this entry node. HANDOFF_OK: they are protected */
-    size_t kept;                         /* for other nodes */
+    enum handoff_result obstacle; /* HANDOFF_OK, or why no connection is protected */
+    /* The connections of this entry node, by result. Those with HANDOFF_OK are protected. */
+    size_t connections[HANDOFF_RESULTS];
+    size_t kept; /* the shadows that it keeps for other nodes */
     uint64_t adopted, failed, given_back;
 };
 
-/* `checks` has its first three members. The objects are borrowed. Returns NULL if the feature is
- * off. `hurry` asks for a round. */
+/* Returns NULL if the feature is off. It copies `checks`, in which only the first three members are
+ * set, and borrows the objects. `hurry` asks for a round. */
 struct shadows *shadows_new(const struct handoff_checks *checks, struct relay_members *members,
                             void (*hurry)(void *arg), void *arg);
 
 /* All of these accept NULL. */
 struct shadows *shadows_free(struct shadows *s);
-void shadows_on_link(struct shadows *s, const struct relay_link *l); /* its round has ended */
-void shadows_on_round(struct shadows *s);                            /* that of all links */
-/* It can block for a moment, so that the tables hold packets before this node attracts them. */
+/* Call it when the round of one link has ended. */
+void shadows_on_link(struct shadows *s, const struct relay_link *l);
+/* Call it when the rounds of all links have ended. */
+void shadows_on_round(struct shadows *s);
+/* Starts the adoption if a peer has died. It can block for a moment, so that the tables hold
+ * packets before this node attracts them. */
 void shadows_on_members(struct shadows *s);
 void shadows_on_interfaces(struct shadows *s); /* it can block, too */
 void shadows_heard(struct shadows *s, const struct handoff_note *note, const char *from);
-/* This node seems to shut down, so the Pod's `node` should adopt the connection. Call it until the
- * result is HANDOFF_KNOWN. With HANDOFF_OK and HANDOFF_UNCONFIRMED, that is still to come. */
+/* Asks the Pod's `node` to adopt the connection, because this node seems to shut down. Call it
+ * until the result is HANDOFF_KNOWN. HANDOFF_OK and HANDOFF_UNCONFIRMED mean that the adoption is
+ * still to come. */
 enum handoff_result shadows_leave(struct shadows *s, const struct handoff_flow *f,
                                   const char *node);
 
