@@ -13,7 +13,7 @@
 
 /* --- reports --- */
 
-/* Sets *ret_target if the obstacle does not concern all other nodes. */
+/* Returns why balancing fails, or NULL. If one node is the cause, sets *ret_target to it. */
 static const char *find_obstacle(const struct speaker *sp, const struct balancer *b,
                                  const char **ret_target)
 {
