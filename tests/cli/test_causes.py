@@ -918,7 +918,7 @@ def test_starting_pods_do_not_hide_a_crash(cluster, is_published):
 @pytest.mark.parametrize(("reported", "written", "uid", "forbidden", "state"), [
     (5, 5, "services-web", [], "broken"), (1800, 5, "services-web", [], "broken"), (1800, 900, "services-web", [], "healthy"),
     (5, 5, "deleted", [], "healthy"), (5, 5, "services-web", ["/events"], "healthy")])
-def test_a_rival_whose_address_was_just_replaced(cluster, reported, written, uid, forbidden, state):
+def test_another_controller_whose_address_was_just_replaced(cluster, reported, written, uid, forbidden, state):
     made = cluster.api.objects["services", "default", "web"]
     made["metadata"].update(uid="services-web",
                             managedFields=[{"manager": "steellb-controller", "subresource": "status", "time": ago(written)}])

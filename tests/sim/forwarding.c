@@ -32,7 +32,7 @@ struct relay {
     struct timer look, finish;
     struct relay_shares shares;
     struct closed_flows closed; /* it never sweeps */
-    bool is_broken, lacks_rival, stands_aside;
+    bool is_broken, lacks_co_announcer, stands_aside;
 };
 
 static const struct relay *relays[NODES_MAX];
@@ -59,11 +59,11 @@ static void check_member(const struct membership_peer *m, void *arg)
         member_capabilities(&membership_interfaces(r->options.membership, m->node)->report);
 
     if (m->alive && (has & CAPABILITY(FEATURE_FORWARDING)) == 0 &&
-        r->options.is_rival(r->options.arg, m->node, NULL))
-        r->lacks_rival = true;
+        r->options.is_co_announcer(r->options.arg, m->node, NULL))
+        r->lacks_co_announcer = true;
 }
 
-/* A rival without the capability stands for one that fails its tests. */
+/* A co-announcer without the capability stands for one that fails its tests. */
 static void look(void *arg)
 {
     struct relay *r = arg;
@@ -72,9 +72,9 @@ static void look(void *arg)
     timer_in(&r->look, FORWARDING_LOOK_NS);
     r->is_broken = clock_now() < broken_until[process_current()->options.host];
     r->stands_aside = r->options.stands_aside(r->options.arg);
-    r->lacks_rival = false;
+    r->lacks_co_announcer = false;
     membership_each(r->options.membership, check_member, r);
-    if (r->is_broken != before.is_broken || r->lacks_rival != before.lacks_rival ||
+    if (r->is_broken != before.is_broken || r->lacks_co_announcer != before.lacks_co_announcer ||
         r->stands_aside != before.stands_aside)
         r->options.changed(r->options.arg);
 }
@@ -108,7 +108,7 @@ void relay_start(struct relay *r)
 
 const char *relay_obstacle(const struct relay *r)
 {
-    return r->is_broken || r->lacks_rival ? "a step has broken it" : NULL;
+    return r->is_broken || r->lacks_co_announcer ? "a step has broken it" : NULL;
 }
 
 bool relay_awaits_peer(const struct relay *r)

@@ -76,7 +76,7 @@ static bool requests_nodes(const struct service_facts *s)
 }
 
 /* A younger Service may hold the port too: with its IPs, or while it waits for its first Pod. */
-static bool lacks_rival(int service)
+static bool lacks_port_conflict(int service)
 {
     const struct service_facts *all = facts()->services, *s = &all[service];
     const char *created = json_text_at(s->object->json, "metadata.creationTimestamp");
@@ -121,7 +121,7 @@ static void check_list(int service)
     const size_t wanted = (size_t)__builtin_popcount(fit) * (s->has_v4 + s->has_v6);
 
     if (s->node_ip_count == 0 &&
-        (!requests_nodes(s) || !lacks_rival(service) || !have_all_speakers_reported()))
+        (!requests_nodes(s) || !lacks_port_conflict(service) || !have_all_speakers_reported()))
         return;
     if (fit != 0 &&
         ((listed & ~fit) != 0 || s->node_ip_count != (wanted < LISTED_MAX ? wanted : LISTED_MAX)))

@@ -567,7 +567,7 @@ const char *plan_foreign_address(const struct plan *p, size_t service)
 }
 
 /* Our own controller, or MetalLB's, may have written an address whose pool is gone since. */
-static bool explain_rival(struct plan_steps *h, const struct view *v)
+static bool explain_other_controller(struct plan_steps *h, const struct view *v)
 {
     const char *address = plan_foreign_address(v->plan, (size_t)h->service);
     const char *writer =
@@ -576,7 +576,7 @@ static bool explain_rival(struct plan_steps *h, const struct view *v)
             : NULL;
 
     if (writer == NULL || str_eq(writer, "steellb-controller") || str_eq(writer, "controller")) {
-        writer = workloads_rival(v->plan, v->service, h->arena);
+        writer = workloads_other_controller(v->plan, v->service, h->arena);
         address = "other addresses";
     }
     if (writer == NULL)
@@ -602,11 +602,11 @@ void plan_explain_now(struct plan_steps *h, const struct view *v)
         return;
     }
     if (p->is_listed[OBJ_SERVICE] && v->service->service.ingress_count == 0) {
-        if (v->verdict->addr_count > 0 && !explain_rival(h, v))
+        if (v->verdict->addr_count > 0 && !explain_other_controller(h, v))
             explain_unassigned(h, p);
         return;
     }
-    if (h->evidence.has_node_ips || explain_rival(h, v))
+    if (h->evidence.has_node_ips || explain_other_controller(h, v))
         return; /* speakers report nothing about it */
     if (p->is_listed[OBJ_SERVICE])
         note_unassigned_part(h, p);

@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "decide/decide.h"
-#include "decide/decide_rivals.h"
+#include "decide/decide_co_announcers.h"
 #include "diagnose/feature_text.h"
 #include "diagnose/own_pods.h"
 #include "diagnose/survival.h"

@@ -2,7 +2,7 @@
 #include "diagnose/survival.h"
 
 #include "base/text.h"
-#include "decide/decide_rivals.h"
+#include "decide/decide_co_announcers.h"
 
 #define SUBJECT "open connections "
 #define INACTIVE "may not survive: forwarding is not active"

@@ -9,7 +9,7 @@
 #include <time.h>
 
 enum {
-    CONFLICT_S = 60, /* the controller forgets a rival after this time */
+    CONFLICT_S = 60, /* the controller forgets a conflict after this time */
     BACKOFF_S = 600, /* the kubelet forgets the crashes of a container that runs this long */
 };
 
@@ -112,7 +112,8 @@ static int64_t age_of(const json_t *o, const char *path)
 }
 
 /* The controller rarely repeats the Event. A conflict lasts while the status is written. */
-const char *workloads_rival(const struct plan *p, const struct object *service, struct arena *a)
+const char *workloads_other_controller(const struct plan *p, const struct object *service,
+                                       struct arena *a)
 {
     const json_t *events = workloads_list(p, LIST_CONFLICTS, NULL, a), *event = NULL, *writes;
     const char *message;

@@ -41,7 +41,8 @@ const json_t *workload_at(const json_t *o, const char *path);
 const char *workload_text(const json_t *o, const char *path);
 
 /* The load balancer that keeps overwriting the status of the Service, or NULL. */
-const char *workloads_rival(const struct plan *p, const struct object *service, struct arena *a);
+const char *workloads_other_controller(const struct plan *p, const struct object *service,
+                                       struct arena *a);
 
 /* The containers of a Pod, then its init containers, which may be sidecars; NULL after the last. */
 const json_t *workload_pod_container(const json_t *pod, size_t i);

@@ -47,7 +47,7 @@ struct reconciler {
     struct prefixes *prefixes;
     struct node_watch *node_watch;
     struct outsiders *outsiders;
-    struct service_rivals *rivals;
+    struct other_controllers *other_controllers;
     struct service_writer *writer;
     struct pool_status *pool_status;
     struct pool_wait *pool_wait;
@@ -820,7 +820,7 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
     };
     const struct homes_options homes = {
         .cluster = cluster, .again = on_again, .rights = report_lacks, .arg = r};
-    const struct service_rivals_options rivals = {
+    const struct other_controllers_options other_controllers = {
         .writer = cluster->writer,
         .events = cluster->events,
         .store = cluster->store,
@@ -849,7 +849,7 @@ struct reconciler *reconciler_new(struct cluster *cluster, const struct controll
                                                                 .rights = report_lacks,
                                                                 .arg = r});
     r->outsiders = outsiders_new(cluster, allocator_ipam(r->allocator), options->lb_class);
-    r->rivals = writer.rivals = service_rivals_new(&rivals);
+    r->other_controllers = writer.other_controllers = other_controllers_new(&other_controllers);
     r->writer = service_writer_new(&writer);
     r->pool_status = pool_status_new(cluster->base, cluster->writer, allocator_ipam(r->allocator));
     r->pool_wait = pool_wait_new(cluster, on_pool_wait, r);
@@ -871,7 +871,7 @@ struct reconciler *reconciler_free(struct reconciler *r)
     pool_wait_free(r->pool_wait);
     pool_status_free(r->pool_status);
     service_writer_free(r->writer);
-    service_rivals_free(r->rivals);
+    other_controllers_free(r->other_controllers);
     outsiders_free(r->outsiders);
     node_watch_free(r->node_watch);
     prefixes_free(r->prefixes);

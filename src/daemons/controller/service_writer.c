@@ -545,7 +545,7 @@ static void on_arrival(struct service_writer *w, struct unwritten *u)
     if (!is_overtaken)
         return;
     if (!w->is_stopped) /* else it was not written */
-        service_rivals_note(w->options.rivals, o, mono_now());
+        other_controllers_note(w->options.other_controllers, o, mono_now());
     w->options.overtaken(w->options.arg, o);
 }
 
@@ -690,8 +690,8 @@ static void begin_first(struct service_writer *w, const struct object *service,
     int64_t pause;
 
     if (want->clears && !service_is_marked(service))
-        service_rivals_note(w->options.rivals, service, mono_now());
-    pause = service_rivals_pause(w->options.rivals, service);
+        other_controllers_note(w->options.other_controllers, service, mono_now());
+    pause = other_controllers_pause(w->options.other_controllers, service);
     set_want(u, service, want);
     if (pause > 0)
         pause_for(u, pause);
@@ -786,7 +786,7 @@ bool service_writer_on_change(struct service_writer *w, const struct object *old
     note_mark(w, old, new);
     if (u == NULL) {
         if (service_is_overwritten(old, new))
-            service_rivals_note(w->options.rivals, new, mono_now());
+            other_controllers_note(w->options.other_controllers, new, mono_now());
         return false;
     }
     if (new == NULL || !str_eq(new->meta.uid, u->uid)) {

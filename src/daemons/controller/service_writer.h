@@ -14,7 +14,7 @@
  */
 #pragma once
 
-#include "controller/service_rivals.h"
+#include "controller/other_controllers.h"
 #include "controller/service_want.h"
 #include "ipam/ipam.h"
 #include "kube/kube_writer.h"
@@ -28,7 +28,7 @@ struct service_writer_options {
     struct kube_writer *writer;
     struct kube_events *events;
     const struct store *store;
-    struct service_rivals *rivals;
+    struct other_controllers *other_controllers;
     struct ipam *ipam;
     /* A decision was written, but another client has changed the addresses since: the Service must
      * be decided again. */

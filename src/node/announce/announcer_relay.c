@@ -2,7 +2,7 @@
 /* Tells connection forwarding which IPs, links and nodes it is responsible for. */
 #include "announce/announcer_int.h"
 #include "announce/client_links.h"
-#include "decide/decide_rivals.h"
+#include "decide/decide_co_announcers.h"
 #include "membership/member_features.h"
 
 /* --- IPs --- */
@@ -89,12 +89,12 @@ static void each_link(void *arg, const struct ip_list *ips, relay_link_fn fn, vo
 
 /* --- nodes --- */
 
-static bool is_rival(void *arg, const char *node, const struct ip_list *ips)
+static bool is_co_announcer(void *arg, const char *node, const struct ip_list *ips)
 {
     const struct announcer *a = arg;
     const struct decide_world *w = a->feed->world(a->feed->arg);
 
-    return w == NULL || decide_is_rival(w, a->options.node, node, ips);
+    return w == NULL || decide_is_co_announcer(w, a->options.node, node, ips);
 }
 
 static enum relay_drain drain_of(void *arg, const char *node)
@@ -128,8 +128,8 @@ void announcer_each_target(void *arg, struct ip ip, uint16_t port,
     }
 }
 
-/* The tests run in both directions, so without an obstacle every rival can forward to this node. A
- * speaker that has just started has no results yet, and follows the cluster. */
+/* The tests run in both directions, so without an obstacle every co-announcer can forward to this
+ * node. A speaker that has just started has no results yet, and follows the cluster. */
 void announcer_choose_timeout(struct announcer *a)
 {
     const bool is_safe = (a->relay != NULL && relay_obstacle(a->relay) == NULL) ||
@@ -155,7 +155,7 @@ void announcer_open_relay(struct announcer *a, void (*changed)(void *arg))
         .returns = a->returns,
         .each_address = each_address,
         .each_link = each_link,
-        .is_rival = is_rival,
+        .is_co_announcer = is_co_announcer,
         .drain_of = drain_of,
         .announces = announces,
         .node_of_pod = node_of_pod,

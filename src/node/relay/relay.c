@@ -85,7 +85,7 @@ static void need_link(void *arg, const struct interface *i, struct ip ip)
         l->test_to = ip;
         l->pools.count = 0;
     }
-    if (r->options.is_rival(r->options.arg, r->options.node, &(struct ip_list){&ip, 1, 1}))
+    if (r->options.is_co_announcer(r->options.arg, r->options.node, &(struct ip_list){&ip, 1, 1}))
         ip_list_add(&l->pools, ip);
     l->needed = r->surveyed;
 }

@@ -34,8 +34,8 @@ struct relay_options {
     /* Calls `fn` for each link on which clients of these IPs arrive, with an IP of each pool and
      * family. */
     void (*each_link)(void *arg, const struct ip_list *ips, relay_link_fn fn, void *fn_arg);
-    /* False if none of the IPs can move between that node and ours: decide_is_rival. */
-    bool (*is_rival)(void *arg, const char *node, const struct ip_list *ips);
+    /* False if none of the IPs can move between that node and ours: decide_is_co_announcer. */
+    bool (*is_co_announcer)(void *arg, const char *node, const struct ip_list *ips);
     enum relay_drain (*drain_of)(void *arg, const char *node);
     /* Whether this node announces the IP by Layer 2. */
     bool (*announces)(void *arg, struct ip ip);
@@ -84,8 +84,8 @@ void relay_finish_handoff(struct relay *r, void (*done)(void *arg), void *arg); 
 void relay_tell_shutdown(const struct relay *r);
 
 /*
- * NULL while this node forwards to the live rivals of each link. Otherwise the first reason why
- * it does not; it still forwards to verified peers. A reason must last a few seconds to replace
+ * NULL while this node forwards to the live co-announcers of each link. Otherwise the first reason
+ * why it does not; it still forwards to verified peers. A reason must last a few seconds to replace
  * NULL, so a joining node does not cause one. A new link that cannot be used counts at once.
  */
 const char *relay_obstacle(const struct relay *r);

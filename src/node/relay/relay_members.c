@@ -288,7 +288,7 @@ static void check_member(const struct membership_peer *m, void *arg)
     if (p == NULL || !p->is_verified)
         c->members->coverage = hash_text(c->members->coverage, m->node);
     fault = c->obstacle == NULL ? fault_of(c, p) : NULL;
-    if (fault == NULL || !o->is_rival(o->arg, m->node, &c->link->pools))
+    if (fault == NULL || !o->is_co_announcer(o->arg, m->node, &c->link->pools))
         return;
     c->members->blames_peer = true;
     c->obstacle =

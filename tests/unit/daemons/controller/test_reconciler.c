@@ -372,7 +372,7 @@ static void test_foreign_status(void **state)
 }
 
 /* Another controller restores its own address each time. Two changes may be manual edits. */
-static void test_rival(void **state)
+static void test_other_controller(void **state)
 {
     struct mono begin;
     struct world w;
@@ -942,7 +942,7 @@ int main(void)
         cmocka_unit_test(test_retries),
         cmocka_unit_test(test_stale_store),
         cmocka_unit_test(test_foreign_status),
-        cmocka_unit_test(test_rival),
+        cmocka_unit_test(test_other_controller),
         cmocka_unit_test(test_addresses_of_others),
         cmocka_unit_test(test_overtaken),
         cmocka_unit_test(test_emptied_status),

@@ -173,18 +173,18 @@ static void a_failure_leaves_both_paths(void **state)
 
 static int take_the_place_of_the_new_entry(uint16_t type, int nth)
 {
-    const struct tcp_entry rival = {.from = lab.source,
-                                    .to = lab.pod,
-                                    .new_from = lab.source,
-                                    .new_to = lab_end(lab.family, 6, 1),
-                                    .expires_s = 100};
+    const struct tcp_entry intruder = {.from = lab.source,
+                                       .to = lab.pod,
+                                       .new_from = lab.source,
+                                       .new_to = lab_end(lab.family, 6, 1),
+                                       .expires_s = 100};
 
     if (type == DELETE && nth == 1) {
         lab_flush();
-        assert_int_equal(tcp_entry_change(lab.nl, tcp_entry_write_create, &rival), 0);
+        assert_int_equal(tcp_entry_change(lab.nl, tcp_entry_write_create, &intruder), 0);
     }
-    if (type == GET && flow_end_eq(lab_entry(rival.from, rival.to).new_to, rival.new_to))
-        assert_int_equal(tcp_entry_change(lab.nl, tcp_entry_write_delete, &rival), 0);
+    if (type == GET && flow_end_eq(lab_entry(intruder.from, intruder.to).new_to, intruder.new_to))
+        assert_int_equal(tcp_entry_change(lab.nl, tcp_entry_write_delete, &intruder), 0);
     return 0;
 }
 

@@ -487,7 +487,7 @@ static void each_link(void *arg, const struct ip_list *ips, relay_link_fn fn, vo
     fn(fn_arg, &(struct interface){.ifindex = IFINDEX, .name = "eth0"}, ips->items[0]);
 }
 
-static bool is_rival(void *arg, const char *node, const struct ip_list *ips)
+static bool is_co_announcer(void *arg, const char *node, const struct ip_list *ips)
 {
     return true;
 }
@@ -584,7 +584,7 @@ void speaker_start(int n)
                                           .protects = world.product == WITH_DEFAULTS,
                                           .each_address = each_address,
                                           .each_link = each_link,
-                                          .is_rival = is_rival,
+                                          .is_co_announcer = is_co_announcer,
                                           .drain_of = drain_of,
                                           .announces = announces,
                                           .node_of_pod = node_of_pod,

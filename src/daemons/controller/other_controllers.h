@@ -12,20 +12,21 @@
 #include "kube/kube_writer.h"
 #include "model/store.h"
 
-struct service_rivals;
+struct other_controllers;
 
-struct service_rivals_options {
+struct other_controllers_options {
     struct kube_writer *writer; /* all members are borrowed */
     struct kube_events *events;
     const struct store *store;
 };
 
-struct service_rivals *service_rivals_new(const struct service_rivals_options *options);
-struct service_rivals *service_rivals_free(struct service_rivals *r);
-DEFINE_CLEANUP(struct service_rivals, service_rivals_free);
+struct other_controllers *other_controllers_new(const struct other_controllers_options *options);
+struct other_controllers *other_controllers_free(struct other_controllers *r);
+DEFINE_CLEANUP(struct other_controllers, other_controllers_free);
 
 /* To be called when another controller has changed the addresses that we had written. */
-void service_rivals_note(struct service_rivals *r, const struct object *service, struct mono now);
+void other_controllers_note(struct other_controllers *r, const struct object *service,
+                            struct mono now);
 
 /* How long to delay the next write of the Service: 0 unless our writes keep being reverted. */
-int64_t service_rivals_pause(const struct service_rivals *r, const struct object *service);
+int64_t other_controllers_pause(const struct other_controllers *r, const struct object *service);

@@ -10,7 +10,7 @@
 
 /* Whether both nodes may announce the pool of one of the IPs, or any pool if `ips` is NULL. It is
  * also true if one of the nodes is unknown, and if `ours` may announce nothing. */
-bool decide_is_rival(const struct decide_world *w, const char *ours, const char *other,
-                     const struct ip_list *ips);
+bool decide_is_co_announcer(const struct decide_world *w, const char *ours, const char *other,
+                            const struct ip_list *ips);
 /* Whether the node may announce nothing, while another node may. */
 bool decide_stands_aside(const struct decide_world *w, const char *node);

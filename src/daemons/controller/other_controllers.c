@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "controller/service_rivals.h"
+#include "controller/other_controllers.h"
 
 #include "base/log.h"
 #include "base/map.h"
@@ -22,8 +22,8 @@ enum {
 #define QUIET_NS (60 * NS_PER_SEC)
 #define REPEAT_NS (1800 * NS_PER_SEC) /* an Event lasts an hour, and `explain` looks for it */
 
-struct rival {
-    struct service_rivals *owner;
+struct other_controller {
+    struct other_controllers *owner;
     unsigned changes; /* since the last quiet period */
     unsigned replies; /* changes in a row that have followed our write at once */
     struct mono last, reported;
@@ -34,22 +34,22 @@ struct rival {
     char key[];
 };
 
-struct service_rivals {
-    struct service_rivals_options options;
+struct other_controllers {
+    struct other_controllers_options options;
     struct map by_key;
     size_t sweep_at; /* number of entries */
 };
 
-struct service_rivals *service_rivals_new(const struct service_rivals_options *options)
+struct other_controllers *other_controllers_new(const struct other_controllers_options *options)
 {
-    struct service_rivals *r = xcalloc(1, sizeof(*r));
+    struct other_controllers *r = xcalloc(1, sizeof(*r));
 
     r->options = *options;
     r->sweep_at = SWEEP_AT_FIRST;
     return r;
 }
 
-static void rival_free(struct rival *v)
+static void other_controller_free(struct other_controller *v)
 {
     if (v->is_asking)
         kube_writer_forget(v->owner->options.writer, v);
@@ -58,12 +58,12 @@ static void rival_free(struct rival *v)
     free(v);
 }
 
-struct service_rivals *service_rivals_free(struct service_rivals *r)
+struct other_controllers *other_controllers_free(struct other_controllers *r)
 {
     if (r == NULL)
         return NULL;
     MAP_EACH (&r->by_key, e)
-        rival_free(e->value);
+        other_controller_free(e->value);
     map_done(&r->by_key);
     free(r);
     return NULL;
@@ -71,7 +71,7 @@ struct service_rivals *service_rivals_free(struct service_rivals *r)
 
 /* --- delays --- */
 
-static int64_t pause_of(const struct rival *v)
+static int64_t pause_of(const struct other_controller *v)
 {
     unsigned doublings;
 
@@ -84,30 +84,32 @@ static int64_t pause_of(const struct rival *v)
 }
 
 /* True when our last write has not been overwritten for a while. */
-static bool is_quiet(const struct rival *v, struct mono now)
+static bool is_quiet(const struct other_controller *v, struct mono now)
 {
     return mono_sub(now, v->last) > 2 * pause_of(v) + QUIET_NS;
 }
 
-static struct rival *rival_find(const struct service_rivals *r, const struct object *service)
+static struct other_controller *other_controller_find(const struct other_controllers *r,
+                                                      const struct object *service)
 {
     CLEANUP(xfreep) char *key = object_key(service);
 
     return map_find_str(&r->by_key, key);
 }
 
-int64_t service_rivals_pause(const struct service_rivals *r, const struct object *service)
+int64_t other_controllers_pause(const struct other_controllers *r, const struct object *service)
 {
-    const struct rival *v = r->by_key.count > 0 ? rival_find(r, service) : NULL;
+    const struct other_controller *v =
+        r->by_key.count > 0 ? other_controller_find(r, service) : NULL;
 
     return v != NULL && str_eq(v->uid, service->meta.uid) ? pause_of(v) : 0;
 }
 
 /* --- the other controller --- */
 
-static void report(const struct rival *v, const char *who)
+static void report(const struct other_controller *v, const char *who)
 {
-    const struct service_rivals_options *o = &v->owner->options;
+    const struct other_controllers_options *o = &v->owner->options;
     const struct object *service = store_find(o->store, OBJ_SERVICE, v->namespace, v->name);
     CLEANUP(xfreep) char *other = who != NULL ? xasprintf("\"%s\"", who) : NULL;
 
@@ -123,7 +125,7 @@ static void report(const struct rival *v, const char *who)
 
 static void on_read(void *arg, const struct kube_reply *reply)
 {
-    struct rival *v = arg;
+    struct other_controller *v = arg;
     json_t *document = kube_repair_load(reply->bytes, reply->len, 0, NULL);
     const char *who = service_status_writer(document);
 
@@ -134,7 +136,7 @@ static void on_read(void *arg, const struct kube_reply *reply)
 }
 
 /* Reads the Service, since the store does not keep managedFields. */
-static void ask(struct rival *v)
+static void ask(struct other_controller *v)
 {
     CLEANUP(xfreep) char *path = kube_path(OBJ_SERVICE, v->namespace, v->name, NULL);
     const struct kube_request get = {.method = "GET", .path = path};
@@ -145,24 +147,25 @@ static void ask(struct rival *v)
 
 /* --- overwritten Services --- */
 
-static void sweep(struct service_rivals *r, struct mono now)
+static void sweep(struct other_controllers *r, struct mono now)
 {
     if (r->by_key.count < r->sweep_at)
         return;
     MAP_EACH (&r->by_key, e) {
-        struct rival *v = e->value;
+        struct other_controller *v = e->value;
 
         if (!is_quiet(v, now) || v->is_asking)
             continue;
         map_del_str(&r->by_key, v->key);
-        rival_free(v);
+        other_controller_free(v);
     }
     r->sweep_at = r->by_key.count < SWEEP_AT_FIRST / 2 ? SWEEP_AT_FIRST : 2 * r->by_key.count;
 }
 
-static struct rival *rival_get(struct service_rivals *r, const struct object *service)
+static struct other_controller *other_controller_get(struct other_controllers *r,
+                                                     const struct object *service)
 {
-    struct rival *v = rival_find(r, service);
+    struct other_controller *v = other_controller_find(r, service);
     size_t namespace_len = strlen(service->meta.namespace);
     size_t size = namespace_len + 1 + strlen(service->meta.name) + 1;
 
@@ -180,12 +183,13 @@ static struct rival *rival_get(struct service_rivals *r, const struct object *se
     return v;
 }
 
-void service_rivals_note(struct service_rivals *r, const struct object *service, struct mono now)
+void other_controllers_note(struct other_controllers *r, const struct object *service,
+                            struct mono now)
 {
-    struct rival *v;
+    struct other_controller *v;
 
     sweep(r, now);
-    v = rival_get(r, service);
+    v = other_controller_get(r, service);
     if (!str_eq(v->uid, service->meta.uid)) { /* a new Service with the same name */
         free(v->uid);
         v->uid = xstrdup(service->meta.uid);

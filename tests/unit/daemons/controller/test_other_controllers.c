@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How long our writes are delayed because of another controller, and how that is named. The test
  * sets the clock. */
-#include "controller/service_rivals.h"
+#include "controller/other_controllers.h"
 #include "model/status_writer.h"
 
 #include "base/log.h"
@@ -69,7 +69,7 @@ static void answer(const char *json)
 
 struct fixture {
     struct store *store;
-    struct service_rivals *r;
+    struct other_controllers *r;
     struct object *web;
     struct mono now;
 };
@@ -99,7 +99,7 @@ static int set_up(void **state)
     f->store = store_new();
     f->web = web("1");
     store_put_take(f->store, f->web);
-    f->r = service_rivals_new(&(struct service_rivals_options){.store = f->store});
+    f->r = other_controllers_new(&(struct other_controllers_options){.store = f->store});
     f->now = (struct mono){NS_PER_SEC};
     *state = f;
     return 0;
@@ -109,7 +109,7 @@ static int tear_down(void **state)
 {
     struct fixture *f = *state;
 
-    service_rivals_free(f->r);
+    other_controllers_free(f->r);
     assert_null(seen.done);
     store_free(f->store);
     text_done(&seen.told);
@@ -120,9 +120,9 @@ static int tear_down(void **state)
 /* Our write was delayed, succeeded, and was overwritten again. */
 static int64_t change(struct fixture *f)
 {
-    f->now = mono_add(f->now, service_rivals_pause(f->r, f->web) + NS_PER_MS);
-    service_rivals_note(f->r, f->web, f->now);
-    return service_rivals_pause(f->r, f->web) / NS_PER_SEC;
+    f->now = mono_add(f->now, other_controllers_pause(f->r, f->web) + NS_PER_MS);
+    other_controllers_note(f->r, f->web, f->now);
+    return other_controllers_pause(f->r, f->web) / NS_PER_SEC;
 }
 
 static void pauses_grow_and_end(void **state)
@@ -130,7 +130,7 @@ static void pauses_grow_and_end(void **state)
     static const int64_t want[] = {1, 2, 4, 8, 16, 32, 64, 128, 256, 256, 256};
     struct fixture *f = *state;
 
-    assert_int_equal(service_rivals_pause(f->r, f->web), 0);
+    assert_int_equal(other_controllers_pause(f->r, f->web), 0);
     for (int i = 0; i <= 20; i++)
         assert_int_equal(change(f), 0);
     for (size_t i = 0; i < ARRAY_SIZE(want); i++)
@@ -173,9 +173,9 @@ static void another_of_the_same_name_starts_anew(void **state)
 
     while (change(f) < 8)
         ;
-    assert_int_equal(service_rivals_pause(f->r, next), 0);
-    service_rivals_note(f->r, next, f->now);
-    assert_int_equal(service_rivals_pause(f->r, next), 0);
+    assert_int_equal(other_controllers_pause(f->r, next), 0);
+    other_controllers_note(f->r, next, f->now);
+    assert_int_equal(other_controllers_pause(f->r, next), 0);
     object_free(next);
 }
 
@@ -189,12 +189,12 @@ static void forgets(void **state)
         CLEANUP(xfreep) char *name = xasprintf("s%d", i);
 
         o->meta.name = name;
-        service_rivals_note(f->r, o, f->now);
+        other_controllers_note(f->r, o, f->now);
         o->meta.name = "";
         object_free(o);
         f->now = mono_add(f->now, NS_PER_SEC);
     }
-    assert_int_equal(service_rivals_pause(f->r, f->web), 0);
+    assert_int_equal(other_controllers_pause(f->r, f->web), 0);
 }
 
 #define MANAGED(entries) "{\"metadata\":{\"managedFields\":[" entries "]}}"
@@ -260,16 +260,16 @@ static void tells_again_before_the_event_expires(void **state)
 
 int main(void)
 {
-#define RIVALS_TEST(fn) cmocka_unit_test_setup_teardown(fn, set_up, tear_down)
+#define TEST(fn) cmocka_unit_test_setup_teardown(fn, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        RIVALS_TEST(pauses_grow_and_end),
-        RIVALS_TEST(a_rollout_causes_no_pause),
-        RIVALS_TEST(pauses_for_servicelb_do_not_grow),
-        RIVALS_TEST(another_of_the_same_name_starts_anew),
-        RIVALS_TEST(forgets),
-        RIVALS_TEST(names_the_writer),
-        RIVALS_TEST(tells_once),
-        RIVALS_TEST(tells_again_before_the_event_expires),
+        TEST(pauses_grow_and_end),
+        TEST(a_rollout_causes_no_pause),
+        TEST(pauses_for_servicelb_do_not_grow),
+        TEST(another_of_the_same_name_starts_anew),
+        TEST(forgets),
+        TEST(names_the_writer),
+        TEST(tells_once),
+        TEST(tells_again_before_the_event_expires),
     };
 
     log_set_silent();

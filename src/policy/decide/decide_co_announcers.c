@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "decide/decide_rivals.h"
+#include "decide/decide_co_announcers.h"
 
 static bool has_bgp_peer(const struct snapshot *cfg, const struct bgp_adv *adv, size_t node)
 {
@@ -34,8 +34,8 @@ static bool has_a_pool(const struct decide_world *w, size_t node)
     return false;
 }
 
-bool decide_is_rival(const struct decide_world *w, const char *ours, const char *other,
-                     const struct ip_list *ips)
+bool decide_is_co_announcer(const struct decide_world *w, const char *ours, const char *other,
+                            const struct ip_list *ips)
 {
     const int a = snapshot_node_index(w->cfg, ours), b = snapshot_node_index(w->cfg, other);
     const struct pool *p = NULL;
