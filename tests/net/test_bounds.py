@@ -86,15 +86,15 @@ def test_routes_in_a_shared_session(net, folder):
         one.put("peer.yaml", bgp_peer("tor", "198.18.0.22"))
     services = [make(f"web{i}") for i in range(65) for make in (service, endpoints)]
     folder.put("services.yaml", *services[:-2])
-    carrier = Process(net, "oak", other.path).ready()
+    owner = Process(net, "oak", other.path).ready()
     lender = Process(net, "oak", folder.path, "--forward=local").ready()
-    carrier.until_status(lambda s: s["bgp"]["prefixes"] == 64)
+    owner.until_status(lambda s: s["bgp"]["prefixes"] == 64)
     assert "more than 64 routes" not in lender.log()
     folder.put("services.yaml", *services)
     lender.until_log("more than 64 routes")
     lender.until_status(lambda s: s["bgp"]["prefixes"] == 65)
     lender.stop()
-    carrier.stop()
+    owner.stop()
 
 
 def test_interfaces_with_a_return_path(net, folder):
@@ -112,7 +112,7 @@ def test_processes_that_share_a_session(net, folder):
     lan.address(net, "oak", "eth0", "198.18.0.21/24")
     peer = bgp_peer("tor", "198.18.0.22")
     folder.put("peer.yaml", peer)
-    carrier = Process(net, "oak", folder.path).ready()
+    owner = Process(net, "oak", folder.path).ready()
 
     def lend(number):
         own = make_folder(net, f"lender{number}")
@@ -120,16 +120,16 @@ def test_processes_that_share_a_session(net, folder):
         return Process(net, "oak", own.path, "--forward=local").ready()
 
     lenders = [lend(number) for number in range(1, 9)]
-    carrier.until_status(lambda s: s["bgp"]["prefixes"] == 8)
-    assert "cannot accept connections" not in carrier.log()
+    owner.until_status(lambda s: s["bgp"]["prefixes"] == 8)
+    assert "cannot accept connections" not in owner.log()
     lenders.append(lend(9))
-    carrier.until_log("cannot accept connections")
-    assert carrier.status()["bgp"]["prefixes"] == 8
+    owner.until_log("cannot accept connections")
+    assert owner.status()["bgp"]["prefixes"] == 8
     for lender in lenders[:8]:
         lender.stop()
-    carrier.until_status(lambda s: s["bgp"]["prefixes"] == 1)
+    owner.until_status(lambda s: s["bgp"]["prefixes"] == 1)
     lenders[8].stop()
-    carrier.stop()
+    owner.stop()
 
 
 @pytest.fixture

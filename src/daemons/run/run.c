@@ -389,7 +389,7 @@ static int open_announcer(struct run *run, struct err *err)
         .gratuitous_rate = o->gratuitous_rate,
         .bgp_listen_port = o->bgp_listen_port,
         .return_path = o->return_path,
-        .bgp_role = o->forward != FORWARD_NO ? PEERING_LENDER : PEERING_CARRIER,
+        .bgp_role = o->forward != FORWARD_NO ? PEERING_LENDER : PEERING_SESSION_OWNER,
         .drain_delay_ns = o->drain_delay_ns,
         .probe_interval_ns = o->probe_interval_ns,
         .shares_path_mtu = o->shares_path_mtu,

@@ -263,7 +263,7 @@ static int open_announcer(struct speaker *sp, struct err *err)
         .bgp_listen_port = o->bgp_listen_port,
         .return_path = o->return_path,
         .uses_gateways = has_rules(o),
-        .bgp_role = PEERING_CARRIER,
+        .bgp_role = PEERING_SESSION_OWNER,
         .drain_delay_ns = o->drain_delay_ns,
         .drains_on_cordon = o->drains_on_cordon,
         .probe_interval_ns = o->probe_interval_ns,

@@ -121,8 +121,8 @@ static void share_init(struct peering *peering)
     bool lends = peering->options.role == PEERING_LENDER;
 
     timer_init(&peering->share.turn, peering->options.base, LOOP_PRIORITY_USUAL,
-               lends ? lender_turn : carrier_turn, peering);
-    peering->share.place = lends ? lender_place : carrier_place;
+               lends ? lender_turn : session_owner_turn, peering);
+    peering->share.place = lends ? lender_place : session_owner_place;
     peering->share.has_ended = peering->options.role == PEERING_ALONE;
 }
 

@@ -21,7 +21,7 @@ struct peering;
 struct return_path;
 
 /* In sessions that two processes of this host want: see peering_share.h. */
-enum peering_role { PEERING_ALONE, PEERING_CARRIER, PEERING_LENDER };
+enum peering_role { PEERING_ALONE, PEERING_SESSION_OWNER, PEERING_LENDER };
 
 struct peering_options {
     struct event_base *base;
@@ -104,7 +104,8 @@ bool peering_peer_refuses(const struct peering_peer_view *v, enum ip_family fami
 typedef void (*peering_view_fn)(void *arg, const struct peering_peer_view *v);
 void peering_each_peer(const struct peering *peering, peering_view_fn fn, void *arg); /* by name */
 
-/* It has peers, but no established session. Never true for a lender, whose carrier may have one. */
+/* It has peers, but no established session. Never true for a lender, whose session owner may have
+ * one. */
 bool peering_lacks_sessions(const struct peering *peering);
 
 /* Discarded BFD packets by reason. */

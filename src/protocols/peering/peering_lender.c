@@ -40,15 +40,15 @@ static void connect_link(struct peering *peering)
 
 /* --- which process has a session --- */
 
-static enum share_stance carrier_stance(const struct peering *peering, const struct peering_peer *p,
-                                        struct mono now)
+static enum share_stance owner_stance(const struct peering *peering, const struct peering_peer *p,
+                                      struct mono now)
 {
     const struct share_link *l = &peering->share.links[0];
     const struct share_message heard = share_link_heard(l, now);
     const struct share_session *s = share_find(&heard, share_id(p));
 
     /* A peer's first dial waits for the answer: with graceful restart, a router would end the
-     * carrier's session for it. */
+     * owner's session for it. */
     if (l->is_open && l->arena == NULL && (p->id < 0 || p->share.state == SHARE_STATE_TRIAL))
         return SHARE_DIALS;
     return s != NULL ? s->stance : SHARE_ABSENT;
@@ -72,14 +72,15 @@ void lender_place(struct peering *peering)
         struct peering_peer *p = peering->peers[i];
         const struct share_fsm before = p->share;
         const struct share_facts facts = {
-            .carrier = carrier_stance(peering, p, now),
+            .session_owner = owner_stance(peering, p, now),
             .has_session = share_stance_of(peering, p) == SHARE_ESTABLISHED,
             .node = (unsigned)peering->node_index,
         };
 
         share_fsm_step(&p->share, &facts, now);
         log_change(p, &before);
-        share_note_differs(p, facts.carrier == SHARE_DIFFERS || facts.carrier == SHARE_OCCUPIES);
+        share_note_differs(p, facts.session_owner == SHARE_DIFFERS ||
+                                  facts.session_owner == SHARE_OCCUPIES);
         p->deferred = !share_fsm_defers(&p->share)           ? NULL
                       : p->share.state == SHARE_STATE_LENT   ? lent
                       : p->share.state == SHARE_STATE_BARRED ? barred
@@ -145,7 +146,7 @@ void lender_turn(void *arg)
     struct peering *peering = arg;
 
     if (share_link_read(&peering->share.links[0], mono_now()) < 0) {
-        /* Not a new connection at once: the carrier may close each of them. */
+        /* Not a new connection at once: the session owner may close each of them. */
         peering->share.connects_at = mono_add(mono_now(), SHARE_TICK_NS / 2);
     }
     peering_peers_tell(peering);

@@ -2,11 +2,11 @@
 /*
  * One BGP session for two processes of a host, since a router takes only one from each address.
  *
- * The lender (peering_lender.c), which has few routes, tells the carrier (peering_carrier.c) its
- * peers and their routes. The carrier announces them with its own. The lender has a session itself
- * whenever no carrier has that peer, or the carrier gets none: see share_fsm.h.
+ * The lender (peering_lender.c), which has few routes, tells the session owner (peering_owner.c)
+ * its peers and their routes. The session owner announces them with its own. The lender has a
+ * session itself whenever no session owner has that peer, or that one gets none: see share_fsm.h.
  *
- * BFD goes with the session. A carrier whose peer has none uses the parameters of the lender.
+ * BFD goes with the session. A session owner whose peer has none uses the parameters of the lender.
  *
  * Neither dials while the other has the session, even if their settings differ: with graceful
  * restart, a router ends a session for any new connection from its address (RFC 4724, 4.2).
@@ -67,19 +67,20 @@ struct share {
     struct share_link links[SHARE_LINKS];   /* a lender uses the first */
     struct timer turn;                      /* at every tick, and after changes */
     void (*place)(struct peering *peering); /* that of the role */
-    struct listener accept;                 /* of a carrier */
+    struct listener accept;                 /* of a session owner */
     bool is_listening, has_warned, has_ended;
     struct log_limit refusals;
-    struct mono connects_at;   /* a lender that has lost its connection */
-    struct mono expects_until; /* a new carrier does not dial while a lender may yet connect */
+    struct mono connects_at; /* a lender that has lost its connection */
+    /* A new session owner does not dial while a lender may yet connect. */
+    struct mono expects_until;
 };
 
 /* Each role has these. `place` sets peering_peer.deferred, before the engines are told; `turn`
  * reads, calls peering_peers_tell, and sends. */
 void lender_place(struct peering *peering);
 void lender_turn(void *arg);
-void carrier_place(struct peering *peering);
-void carrier_turn(void *arg);
+void session_owner_place(struct peering *peering);
+void session_owner_turn(void *arg);
 
 /* --- share_link.c --- */
 

@@ -25,7 +25,7 @@ static void begin_waiting(struct share_fsm *f, unsigned node, struct mono now)
     f->until = mono_add(now, pause_ns + node % SHARE_TURNS * turn_ns);
 }
 
-static void on_carrier_dials(struct share_fsm *f, const struct share_facts *facts, struct mono now)
+static void on_owner_dials(struct share_fsm *f, const struct share_facts *facts, struct mono now)
 {
     switch (f->state) {
     case SHARE_STATE_ALONE:
@@ -57,7 +57,7 @@ static void on_carrier_dials(struct share_fsm *f, const struct share_facts *fact
 
 void share_fsm_step(struct share_fsm *f, const struct share_facts *facts, struct mono now)
 {
-    switch (facts->carrier) {
+    switch (facts->session_owner) {
     case SHARE_ABSENT:
     case SHARE_DEFERS:
     case SHARE_DIFFERS:
@@ -73,7 +73,7 @@ void share_fsm_step(struct share_fsm *f, const struct share_facts *facts, struct
         *f = (struct share_fsm){.state = SHARE_STATE_LENT};
         return;
     case SHARE_DIALS:
-        on_carrier_dials(f, facts, now);
+        on_owner_dials(f, facts, now);
         return;
     }
 }

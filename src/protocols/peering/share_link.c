@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the lender and the carrier have in common: see peering_share.h. */
+/* What the lender and the session owner have in common: see peering_share.h. */
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/text.h"

@@ -26,9 +26,9 @@ enum share_stance {
     SHARE_ABSENT,      /* has no such peer */
     SHARE_DIALS,       /* wants the session */
     SHARE_ESTABLISHED, /* has it */
-    SHARE_DEFERS,      /* the lender leaves it to the carrier */
-    SHARE_DIFFERS,     /* the carrier's session cannot replace that of the lender */
-    SHARE_OCCUPIES,    /* the same, and the carrier has it */
+    SHARE_DEFERS,      /* the lender leaves it to the session owner */
+    SHARE_DIFFERS,     /* the owner's session cannot replace that of the lender */
+    SHARE_OCCUPIES,    /* the same, and the session owner has it */
 };
 
 struct share_route {

@@ -10,11 +10,12 @@
 
 #define STEP_NS (250 * NS_PER_MS)
 
-/* A lender, a carrier, and a router that accepts either when the other's session has ended. */
+/* A lender, a session owner, and a router that accepts either when the other's session has
+ * ended. */
 struct node {
     struct share_fsm f;
     struct share_facts facts;
-    int64_t carrier_needs_ns; /* until it is accepted; INT64_MAX: never */
+    int64_t owner_needs_ns; /* until it is accepted; INT64_MAX: never */
     int64_t yielded_ns;
 };
 
@@ -23,24 +24,23 @@ static void step(struct node *n, struct mono now)
     share_fsm_step(&n->f, &n->facts, now);
     n->yielded_ns = share_fsm_defers(&n->f) ? n->yielded_ns + STEP_NS : 0;
     n->facts.has_session = !share_fsm_defers(&n->f);
-    if (n->yielded_ns >= n->carrier_needs_ns)
-        n->facts.carrier = SHARE_ESTABLISHED;
+    if (n->yielded_ns >= n->owner_needs_ns)
+        n->facts.session_owner = SHARE_ESTABLISHED;
 }
 
 static bool has_route(const struct node *n)
 {
-    return n->facts.has_session || n->facts.carrier == SHARE_ESTABLISHED;
+    return n->facts.has_session || n->facts.session_owner == SHARE_ESTABLISHED;
 }
 
 /* All speakers start at once. Returns the share of an hour, in percent, without a first node. */
-static unsigned run_three(struct node nodes[3], int64_t carrier_needs_ns)
+static unsigned run_three(struct node nodes[3], int64_t owner_needs_ns)
 {
     const unsigned steps = 3600 * NS_PER_SEC / STEP_NS;
     unsigned without = 0;
 
     for (unsigned i = 0; i < 3; i++)
-        nodes[i] =
-            (struct node){.facts = {SHARE_DIALS, true, i}, .carrier_needs_ns = carrier_needs_ns};
+        nodes[i] = (struct node){.facts = {SHARE_DIALS, true, i}, .owner_needs_ns = owner_needs_ns};
     for (unsigned k = 1; k <= steps; k++) {
         for (unsigned i = 0; i < 3; i++)
             step(&nodes[i], (struct mono){k * STEP_NS});
@@ -86,7 +86,7 @@ static void a_restart_waits_for_no_turn(void **state)
     }
 }
 
-/* Whatever happens: it yields to a session, and otherwise only to a carrier that dials, for a
+/* Whatever happens: it yields to a session, and otherwise only to a session owner that dials, for a
  * limited time. */
 static void yields_only_for_a_reason(void **state)
 {
@@ -99,17 +99,17 @@ static void yields_only_for_a_reason(void **state)
     for (int64_t k = 1; k < 1000000; k++) {
         random = random * UINT64_C(6364136223846793005) + 1;
         if (random >> 54 == 0)
-            facts.carrier = (enum share_stance)((random >> 32) % (SHARE_OCCUPIES + 1));
+            facts.session_owner = (enum share_stance)((random >> 32) % (SHARE_OCCUPIES + 1));
         if ((random >> 40) % 64 == 0)
             facts.has_session = !facts.has_session;
         facts.has_session = facts.has_session && !share_fsm_defers(&f);
         share_fsm_step(&f, &facts, (struct mono){k * STEP_NS});
-        if (facts.carrier == SHARE_OCCUPIES)
+        if (facts.session_owner == SHARE_OCCUPIES)
             assert_int_equal(share_fsm_defers(&f), !facts.has_session);
-        else if (facts.carrier != SHARE_DIALS)
-            assert_int_equal(share_fsm_defers(&f), facts.carrier == SHARE_ESTABLISHED);
+        else if (facts.session_owner != SHARE_DIALS)
+            assert_int_equal(share_fsm_defers(&f), facts.session_owner == SHARE_ESTABLISHED);
         in_vain_ns =
-            share_fsm_defers(&f) && facts.carrier == SHARE_DIALS ? in_vain_ns + STEP_NS : 0;
+            share_fsm_defers(&f) && facts.session_owner == SHARE_DIALS ? in_vain_ns + STEP_NS : 0;
         assert_true(in_vain_ns <= SHARE_TRIAL_NS << SHARE_DOUBLINGS);
     }
 }

@@ -135,7 +135,7 @@ static void place_peer(struct peering *peering, struct peering_peer *p, struct m
     share_note_differs(p, differs);
 }
 
-void carrier_place(struct peering *peering)
+void session_owner_place(struct peering *peering)
 {
     struct mono now;
 
@@ -208,7 +208,7 @@ static void serve(struct peering *peering, struct share_link *l, struct mono now
         (void)share_link_send(l, &answer, now); /* no longer than the lender's message */
 }
 
-void carrier_turn(void *arg)
+void session_owner_turn(void *arg)
 {
     struct peering *peering = arg;
     struct share *s = &peering->share;
