@@ -37,7 +37,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
     c.peers = &h.sender;
     while (r.left > 0 && handover_read_statement(&s, &r) == 0) {
         const struct handover_heard heard = {h.sender, s.stance, handover_age_of(&h.view, &own),
-                                             h.company, 1};
+                                             h.partition_size, 1};
 
         check_round_trip(&s);
         c.now.ns += s.route_len * NS_PER_MS;

@@ -35,7 +35,8 @@ static const char *find_obstacle(const struct speaker *sp, const struct balancer
     return obstacle;
 }
 
-static void look_at(struct speaker *sp, struct balancer *b, const struct speaker_service *service)
+static void check_balancer(struct speaker *sp, struct balancer *b,
+                           const struct speaker_service *service)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     const bool reports = b->is_reporter || announced_by(&service->announced, ANNOUNCE_LAYER2);
@@ -64,7 +65,7 @@ void balancers_look(struct speaker *sp)
         const struct speaker_service *service = map_find_str(&sp->services.by_key, b->key);
 
         if (service != NULL && service->record != NULL)
-            look_at(sp, b, service);
+            check_balancer(sp, b, service);
     }
 }
 

@@ -593,8 +593,9 @@ static int tier_of(enum handover_stance stance)
 static bool view_decides(const struct handover_heard *h, enum handover_stance ours)
 {
     if (h->age == VIEW_OLDER)
-        return h->own_company >= h->company || ours == STANCE_TAKES;
-    return h->age == VIEW_NEWER && (h->company >= h->own_company || h->stance == STANCE_TAKES);
+        return h->own_partition_size >= h->partition_size || ours == STANCE_TAKES;
+    return h->age == VIEW_NEWER &&
+           (h->partition_size >= h->own_partition_size || h->stance == STANCE_TAKES);
 }
 
 /*
@@ -613,8 +614,8 @@ static bool comes_first(const struct step *s, const struct handover_heard *h)
         return h->age == VIEW_OLDER;
     if ((ours == STANCE_TAKES) != (h->stance == STANCE_TAKES))
         return ours == STANCE_TAKES;
-    if (h->own_company != h->company)
-        return h->own_company > h->company;
+    if (h->own_partition_size != h->partition_size)
+        return h->own_partition_size > h->partition_size;
     return ours != h->stance ? ours > h->stance : s->c->self < h->from;
 }
 

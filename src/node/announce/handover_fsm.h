@@ -186,7 +186,7 @@ struct handover_heard {
     enum handover_stance stance;
     enum handover_age age;
     /* The sizes of the sender's side and of ours in a recent partition (struct handover_header). */
-    uint16_t company, own_company;
+    uint16_t partition_size, own_partition_size;
 };
 
 /* With `is_announced`, the machine starts as ACTIVE and elected, and otherwise as IDLE. */

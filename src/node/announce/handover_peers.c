@@ -22,7 +22,7 @@ struct peer_entry {
     char *name; /* owned */
     /* When the peer appeared. It is unset if that was before this node was running. */
     struct mono regained;
-    uint16_t company; /* the number of nodes on our side until then */
+    uint16_t partition_size; /* the number of nodes on our side until then */
     /* It has not been told our addresses yet (handover_peers_take_regained). */
     bool is_untold;
     struct wr outbox; /* a datagram that is being filled; its bytes are owned */
@@ -64,19 +64,19 @@ static bool has_returned_later(const struct handover_peers *p, const struct peer
            mono_sub(e->regained, membership_self(p->options.membership).back) >= SELF_JUST_BACK_NS;
 }
 
-/* Returns the size of our side in a recent partition from that peer (handover_header.company). A
- * node that was cut off or stopped counts as alone, because it may not have noticed that its peers
- * were gone. */
-static uint16_t company_towards(const struct handover_peers *p, const struct peer_entry *e,
-                                struct mono now)
+/* Returns the size of our side in a recent partition from that peer
+ * (handover_header.partition_size). A node that was cut off or stopped counts as alone, because it
+ * may not have noticed that its peers were gone. */
+static uint16_t partition_size_towards(const struct handover_peers *p, const struct peer_entry *e,
+                                       struct mono now)
 {
     /* Rank a node that is just back below one that returned earlier, as the owner check does. With
      * another order here, both could give the IP up. */
     if (has_resumed(p, now, REGAINED_NS) && !has_returned_later(p, e))
         return membership_self(p->options.membership).state == SELF_CONNECTED ? 1 : 0;
     if (is_within(e->regained, now, REGAINED_NS))
-        return e->company;
-    return membership_self(p->options.membership).has_majority ? HANDOVER_COMPANY_ALL : 1;
+        return e->partition_size;
+    return membership_self(p->options.membership).has_majority ? HANDOVER_NO_PARTITION : 1;
 }
 
 static struct handover_view own_view(const struct handover_peers *p)
@@ -142,15 +142,15 @@ static int by_id(const void *x, const void *y)
 
 /* Returns the number of nodes on our side of a partition. The nodes of the other side come back one
  * by one, so those that have just returned do not count. */
-static uint16_t company_now(const struct handover_peers *p, struct mono now)
+static uint16_t partition_size_now(const struct handover_peers *p, struct mono now)
 {
     uint16_t least = p->count < UINT16_MAX ? (uint16_t)(p->count + 1) : UINT16_MAX;
 
     for (size_t i = 0; i < p->count; i++) {
         const struct peer_entry *e = &p->entries[i];
 
-        if (is_within(e->regained, now, SELF_JUST_BACK_NS) && e->company < least)
-            least = e->company;
+        if (is_within(e->regained, now, SELF_JUST_BACK_NS) && e->partition_size < least)
+            least = e->partition_size;
     }
     return least;
 }
@@ -163,8 +163,8 @@ bool handover_peers_update(struct handover_peers *p, struct mono now, bool is_ru
     if (p->options.membership == NULL)
         return false;
     if (is_running)
-        u.fresh =
-            (struct peer_entry){.regained = now, .company = company_now(p, now), .is_untold = true};
+        u.fresh = (struct peer_entry){
+            .regained = now, .partition_size = partition_size_now(p, now), .is_untold = true};
     u.has_messages = feature_is_active(member_features(p->options.membership), FEATURE_HANDOVER);
     membership_each(p->options.membership, add_member, &u);
     if (u.count > 1)
@@ -240,7 +240,7 @@ void handover_peers_send(struct handover_peers *p, uint32_t node,
     if (e->outbox.len + HANDOVER_STATEMENT_MAX > GOSSIP_NOTE_MAX)
         send_outbox(p, e);
     if (e->outbox.start == NULL) {
-        const struct handover_header header = {p->self, company_towards(p, e, mono_now()),
+        const struct handover_header header = {p->self, partition_size_towards(p, e, mono_now()),
                                                own_view(p)};
 
         e->outbox = wr_to(xmalloc(GOSSIP_NOTE_MAX), GOSSIP_NOTE_MAX);
@@ -272,8 +272,8 @@ bool handover_peers_hear(const struct handover_peers *p, const struct handover_h
     *ret = (struct handover_heard){
         .from = header->sender,
         .age = handover_age_of(&header->view, &view),
-        .company = header->company,
-        .own_company = company_towards(p, e, mono_now()),
+        .partition_size = header->partition_size,
+        .own_partition_size = partition_size_towards(p, e, mono_now()),
     };
     return true;
 }

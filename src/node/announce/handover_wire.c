@@ -12,7 +12,7 @@ void handover_write_header(struct wr *w, const struct handover_header *h)
 {
     wr_u32(w, MAGIC);
     wr_u32(w, h->sender);
-    wr_u16(w, h->company);
+    wr_u16(w, h->partition_size);
     wr_u8(w, VIEW_KINDS);
     for (size_t i = 0; i < VIEW_KINDS; i++) {
         wr_u64(w, h->view.changed[i]);
@@ -28,7 +28,7 @@ int handover_read_header(struct handover_header *ret, struct rd *r)
     if (rd_u32(r) != MAGIC)
         return -ENOMSG;
     h.sender = rd_u32(r);
-    h.company = rd_u16(r);
+    h.partition_size = rd_u16(r);
     kinds = rd_u8(r);
     for (size_t i = 0; i < kinds && i < VIEW_KINDS; i++) {
         h.view.changed[i] = rd_u64(r);

@@ -3,7 +3,7 @@
  * The message by which speakers tell each other who announces an address (handover_fsm.h). It is a
  * user message of the gossip, in one datagram:
  *
- *     "SLBO" | sender 4 | company 2 | kinds 1 | each: changed 8, current 8
+ *     "SLBO" | sender 4 | partition_size 2 | kinds 1 | each: changed 8, current 8
  *
  * then statements, up to the end:
  *
@@ -40,14 +40,14 @@ struct handover_view {
     uint64_t current[VIEW_KINDS]; /* it has seen every change up to here */
 };
 
-enum { HANDOVER_COMPANY_ALL = UINT16_MAX };
+enum { HANDOVER_NO_PARTITION = UINT16_MAX };
 
 struct handover_header {
     uint32_t sender; /* decide_announcer_hash */
     /* The size of the sender's side of a partition, if it was apart from the receiver within the
      * last seconds. It is 0 right after the sender was alone. Without a partition, it is
-     * HANDOVER_COMPANY_ALL. */
-    uint16_t company;
+     * HANDOVER_NO_PARTITION. */
+    uint16_t partition_size;
     struct handover_view view;
 };
 

@@ -28,7 +28,7 @@ struct node {
     uint32_t peers[NODES];
     struct handover_context c;
     uint64_t version; /* of its view */
-    uint16_t company;
+    uint16_t partition_size;
     unsigned begins;
     bool was_overdue; /* when it last began */
 };
@@ -75,7 +75,7 @@ static void perform(struct net *n, uint32_t i, struct handover_actions a)
 
     if (a.repeats)
         send_frame(n, i);
-    if (a.concede != 0 && me->company != 0)
+    if (a.concede != 0 && me->partition_size != 0)
         post(n, (struct message){i, a.concede, STANCE_ENDS, false, false});
     for (size_t k = 0; k < 2; k++) {
         state_to(n, i, a.ask[k], true);
@@ -96,7 +96,7 @@ static void deliver(struct net *n, const struct message *m, uint32_t to)
     const struct handover_view theirs = {{other->version}, {other->version}},
                                ours = {{me->version}, {me->version}};
     const struct handover_heard heard = {m->from, m->stance, handover_age_of(&theirs, &ours),
-                                         other->company, me->company};
+                                         other->partition_size, me->partition_size};
 
     if (m->is_frame) {
         perform(n, to, handover_fsm_on_rival(&me->fsm, &me->c));
@@ -429,8 +429,8 @@ static void the_home_gets_nothing_back_after_a_partition(void **state)
     set_members(&n, 0, BIT(OAK));
     elect_on(&n, ELM, ELM, ROLE_ELECTED);
     pass(&n, 5000);
-    n.nodes[OAK].company = 1;
-    n.nodes[ELM].company = 2;
+    n.nodes[OAK].partition_size = 1;
+    n.nodes[ELM].partition_size = 2;
     set_members(&n, 0, 0);
     elect(&n, OAK, ROLE_ELIGIBLE);
     send_frame(&n, OAK);
@@ -491,7 +491,7 @@ static void disturb(struct net *n)
         return;
     }
     me->version = 1 + random_below(&n->random, 2);
-    me->company = (uint16_t)random_below(&n->random, 3);
+    me->partition_size = (uint16_t)random_below(&n->random, 3);
     me->wish.obstacle = (enum handover_obstacle)random_below(&n->random, OBSTACLE_IN_USE + 1);
     me->wish.unfit = (uint32_t)random_below(&n->random, NODES);
     me->wish.home = me->wish.is_steady ? (uint32_t)random_below(&n->random, NODES) : 0;

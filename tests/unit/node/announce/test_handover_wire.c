@@ -60,7 +60,7 @@ static void any_number_of_kinds(void **state)
         r = rd_from(bytes, w.len);
         assert_int_equal(handover_read_header(&h, &r), 0);
         assert_true(rd_done(&r));
-        assert_true(h.sender == 7 && h.company == 2);
+        assert_true(h.sender == 7 && h.partition_size == 2);
         assert_true(h.view.changed[0] == 100 && h.view.current[0] == 101);
         assert_int_equal(h.view.current[VIEW_KINDS - 1], kinds >= VIEW_KINDS ? 109 : 0);
         r = rd_from(bytes, w.len - 1);
