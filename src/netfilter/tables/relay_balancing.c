@@ -209,7 +209,7 @@ static void put_send_syn(struct nft_batch *b, const struct relay_table *t)
         nft_if_ip(b, peer->ip);
         nft_verdict(b, NFT_RETURN);
     }
-    relay_say(b, RELAY_TTL_DONE);
+    relay_set_message_type(b, RELAY_TTL_DONE);
     nft_go(b, NFT_GOTO, "balance_send");
 }
 
@@ -251,7 +251,7 @@ static void put_balance(struct nft_batch *b, const struct relay_table *t)
 {
     (void)t;
     if_bucket_is_remote(b);
-    relay_say(b, RELAY_TTL_DIRECT);
+    relay_set_message_type(b, RELAY_TTL_DIRECT);
     nft_go(b, NFT_GOTO, "balance_send");
 }
 

@@ -81,7 +81,7 @@ static void put_tell(struct nft_batch *b, const struct relay_table *t)
 static void put_copy(struct nft_batch *b, const struct relay_table *t)
 {
     relay_invert_port(b);
-    relay_say(b, RELAY_TTL_FOUND);
+    relay_set_message_type(b, RELAY_TTL_FOUND);
     nft_end(b);
 
     for (size_t i = 0; i < t->peers.responsive; i++) {

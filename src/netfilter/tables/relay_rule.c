@@ -116,7 +116,7 @@ void relay_invert_port(struct nft_batch *b)
     store(b, NFT_PAYLOAD_TRANSPORT_HEADER, 0, 4);
 }
 
-void relay_say(struct nft_batch *b, enum relay_ttl meaning)
+void relay_set_message_type(struct nft_batch *b, enum relay_ttl meaning)
 {
     relay_set_ttl(b, (uint8_t)(meaning + 1));
 }
@@ -182,7 +182,7 @@ void relay_if_above(struct nft_batch *b, uint32_t per_second, uint32_t burst)
 void relay_bounce(struct nft_batch *b, enum relay_ttl question, enum relay_ttl answer)
 {
     relay_if_ttl(b, NFT_CMP_EQ, (uint8_t)question);
-    relay_say(b, answer);
+    relay_set_message_type(b, answer);
     nft_go(b, NFT_GOTO, "bounce");
 }
 
@@ -207,7 +207,7 @@ void relay_send(struct nft_batch *b, const struct relay_table *t, const struct r
 void relay_send_direct(struct nft_batch *b, const struct relay_table *t,
                        const struct relay_host *peer, bool is_counted)
 {
-    relay_say(b, RELAY_TTL_DIRECT);
+    relay_set_message_type(b, RELAY_TTL_DIRECT);
     relay_send(b, t, peer, is_counted);
 }
 

@@ -28,7 +28,7 @@ void relay_set_destination(struct nft_batch *b, struct ip ip);
 void relay_invert_port(struct nft_batch *b);
 /* Sets the message type of the next copy. The TTL is set one higher, because "dup" subtracts
  * one. */
-void relay_say(struct nft_batch *b, enum relay_ttl meaning);
+void relay_set_message_type(struct nft_batch *b, enum relay_ttl meaning);
 /* Sends a copy of the packet to the peer. It leaves where the packet arrived, even if the best
  * route to the peer is another one. */
 void relay_copy_to(struct nft_batch *b, const struct relay_table *t, const struct relay_host *peer);
@@ -46,7 +46,7 @@ void relay_load_flow_at(struct nft_batch *b, const struct relay_table *t,
 void relay_finish(struct nft_batch *b); /* delivers the packet here */
 void relay_bounce(struct nft_batch *b, enum relay_ttl question, enum relay_ttl answer);
 /* Both send a copy to the peer and drop the packet, whose mark must be that of the peer. The first
- * keeps the message type that relay_say has set, and the second sends DIRECT. */
+ * keeps the message type that relay_set_message_type has set, and the second sends DIRECT. */
 void relay_send(struct nft_batch *b, const struct relay_table *t, const struct relay_host *peer,
                 bool is_counted);
 void relay_send_direct(struct nft_batch *b, const struct relay_table *t,

@@ -104,7 +104,7 @@ void relay_steer(struct nft_batch *b, const struct relay_table *t, enum relay_tt
 {
     load_port(b, t);
     nft_if_in(b, STEERED_SET);
-    relay_say(b, meaning);
+    relay_set_message_type(b, meaning);
     nft_go(b, NFT_GOTO, "steer");
 }
 

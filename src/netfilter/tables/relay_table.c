@@ -127,7 +127,7 @@ static void send_direct(struct nft_batch *b, const struct relay_table *t,
 
 static void ask(struct nft_batch *b, const struct relay_table *t, const struct relay_host *peer)
 {
-    relay_say(b, RELAY_TTL_ASK);
+    relay_set_message_type(b, RELAY_TTL_ASK);
     relay_copy_to(b, t, peer);
     nft_verdict(b, NF_DROP);
 }
@@ -468,7 +468,7 @@ static void put_reopen(struct nft_batch *b, const struct relay_table *t)
         relay_load_flow_at(b, t, &t->peers.hosts[i]);
         nft_if_in(b, RELAY_FLOW_SET);
         relay_set_mark(b, 0);
-        relay_say(b, RELAY_TTL_GONE);
+        relay_set_message_type(b, RELAY_TTL_GONE);
         relay_copy_to(b, t, &t->peers.hosts[i]);
         relay_set_ttl(b, RELAY_TTL_MAX + 1);
         nft_end(b);
@@ -501,7 +501,7 @@ static void put_stray(struct nft_batch *b, const struct relay_table *t)
         nft_go(b, NFT_JUMP, RELAY_BALANCE_CHAIN);
     }
     if (t->peers.asked > 0)
-        relay_say(b, RELAY_TTL_DIRECT);
+        relay_set_message_type(b, RELAY_TTL_DIRECT);
     nft_go(b, NFT_GOTO, "guess");
 }
 
@@ -530,7 +530,7 @@ static void put_guess(struct nft_batch *b, const struct relay_table *t)
         send_direct(b, t, peer, false);
 
         relay_if_from(b, peer);
-        relay_say(b, RELAY_TTL_DIRECT);
+        relay_set_message_type(b, RELAY_TTL_DIRECT);
         nft_end(b);
     }
     nft_go(b, NFT_GOTO, "ask_first");
@@ -638,7 +638,7 @@ static void put_deliver(struct nft_batch *b, const struct relay_table *t)
     nft_end(b);
 
     relay_if_ttl(b, NFT_CMP_EQ, RELAY_TTL_ASK);
-    relay_say(b, RELAY_TTL_FOUND);
+    relay_set_message_type(b, RELAY_TTL_FOUND);
     nft_go(b, NFT_JUMP, "copy_back");
 
     relay_finish(b);

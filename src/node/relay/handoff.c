@@ -340,7 +340,7 @@ static void on_rest(void *arg)
 {
     struct handoff *h = arg;
 
-    handoff_checks_rest(&h->checks);
+    handoff_checks_reset(&h->checks);
     if (h->has_frozen)
         ask(h, &(struct handoff_request){.step = HANDOFF_THAW}, NULL);
     h->has_frozen = false;
@@ -443,7 +443,7 @@ struct handoff *handoff_free(struct handoff *h)
     timer_stop(&h->finish);
     handoff_remnants_free(h->remnants);
     handoff_fsm_done(&h->fsm);
-    handoff_checks_rest(&h->checks);
+    handoff_checks_reset(&h->checks);
     for (size_t i = 0; i < HANDOFF_ACTIONS; i++)
         flows_done(&h->waiting[i]);
     flows_done(&h->asked);

@@ -39,7 +39,7 @@ static void free_all(struct map *m)
     map_done(m);
 }
 
-void handoff_checks_rest(struct handoff_checks *c)
+void handoff_checks_reset(struct handoff_checks *c)
 {
     c->read_at = (struct mono){0};
     free_all(&c->unlisted);
@@ -80,7 +80,7 @@ static struct unlisted_pod *unlisted_get(struct handoff_checks *c, struct ip pod
     struct unlisted_pod *p = map_find(&c->unlisted, &key, sizeof(key));
 
     if (p == NULL) {
-        /* Expire old entries here, because a busy node never calls handoff_checks_rest. */
+        /* Expire old entries here, because a busy node never calls handoff_checks_reset. */
         MAP_EACH (&c->unlisted, e) {
             const struct unlisted_pod *old = e->value;
 
@@ -285,8 +285,8 @@ enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct h
     return check_route(c, f, from, has_left, &(struct ip){0});
 }
 
-enum handoff_result handoff_checks_shadow(struct handoff_checks *c, struct handoff_flow *f,
-                                          const char **node)
+enum handoff_result handoff_checks_may_send_shadow(struct handoff_checks *c, struct handoff_flow *f,
+                                                   const char **node)
 {
     if (*node == NULL)
         *node = node_of(c, f->pod.ip);
@@ -300,8 +300,8 @@ enum handoff_result handoff_checks_shadow(struct handoff_checks *c, struct hando
 
 /* The replies may use a link without forwarding only if they keep the entry node's gateway, because
  * the entry node may only seem dead. */
-enum handoff_result handoff_checks_keep(struct handoff_checks *c, const struct handoff_flow *f,
-                                        const char *from)
+enum handoff_result handoff_checks_may_store_shadow(struct handoff_checks *c,
+                                                    const struct handoff_flow *f, const char *from)
 {
     enum handoff_result result;
     struct ip via = {0};

@@ -23,7 +23,7 @@ struct handoff_checks {
 };
 
 /* Frees the cached data. The checks can be used again afterwards. */
-void handoff_checks_rest(struct handoff_checks *c);
+void handoff_checks_reset(struct handoff_checks *c);
 
 /* Returns why this node can neither give nor take any connection, or HANDOFF_OK. */
 enum handoff_result handoff_checks_obstacle(struct handoff_checks *c);
@@ -37,10 +37,10 @@ enum handoff_result handoff_checks_take(struct handoff_checks *c, const struct h
 
 /* These return whether the entry node may send a shadow (shadows.h), and whether the Pod's node may
  * store it. The first one looks for the Pod's node if `*node` is NULL. */
-enum handoff_result handoff_checks_shadow(struct handoff_checks *c, struct handoff_flow *f,
-                                          const char **node);
-enum handoff_result handoff_checks_keep(struct handoff_checks *c, const struct handoff_flow *f,
-                                        const char *from);
+enum handoff_result handoff_checks_may_send_shadow(struct handoff_checks *c, struct handoff_flow *f,
+                                                   const char **node);
+enum handoff_result handoff_checks_may_store_shadow(struct handoff_checks *c,
+                                                    const struct handoff_flow *f, const char *from);
 
 /* Lists the peers that understand all messages and have not left, and returns their number. The
  * names are valid until the next round. */

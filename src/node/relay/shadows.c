@@ -122,7 +122,7 @@ static enum handoff_result place(void *arg, struct handoff_flow *f, uint64_t *pe
     const struct known_node *known =
         *peer != 0 ? handoff_node_with(s->checks.options->membership, *peer) : NULL;
     const char *node = known != NULL ? known->name : NULL;
-    const enum handoff_result result = handoff_checks_shadow(&s->checks, f, &node);
+    const enum handoff_result result = handoff_checks_may_send_shadow(&s->checks, f, &node);
 
     s->checked = mono_now();
     if (result == HANDOFF_OK || result == HANDOFF_NO_PEER)
@@ -138,7 +138,8 @@ static enum handoff_result admit(void *arg, uint64_t peer, const struct handoff_
     const struct known_node *from = handoff_node_with(s->checks.options->membership, peer);
 
     s->checked = mono_now();
-    return from != NULL ? handoff_checks_keep(&s->checks, f, from->name) : HANDOFF_NO_PEER;
+    return from != NULL ? handoff_checks_may_store_shadow(&s->checks, f, from->name)
+                        : HANDOFF_NO_PEER;
 }
 
 static bool is_keeper(void *arg, uint64_t peer)
@@ -388,7 +389,7 @@ static void on_keeper(void *arg, uint64_t peer)
     /* List conntrack, because the peer also needs the connections whose SYN was not noted. */
     s->list_at = mono_now();
     /* Search for unlisted Pods again, because the peer may have missed the last search. */
-    handoff_checks_rest(&s->checks);
+    handoff_checks_reset(&s->checks);
 }
 
 void shadows_on_members(struct shadows *s)
@@ -470,7 +471,7 @@ void shadows_on_round(struct shadows *s)
     if (!is_on(s))
         return;
     if (mono_is_set(s->checked) && mono_sub(now, s->checked) >= REST_NS) {
-        handoff_checks_rest(&s->checks);
+        handoff_checks_reset(&s->checks);
         s->checked = (struct mono){0};
     }
     shadows_on_members(s); /* the tests of this round are evidence too */
@@ -597,7 +598,7 @@ struct shadows *shadows_free(struct shadows *s)
     wr_done(&s->opened.bytes);
     wr_done(&s->listed.bytes);
     handoff_post_done(&s->post);
-    handoff_checks_rest(&s->checks);
+    handoff_checks_reset(&s->checks);
     shadow_tag_done(&s->tag);
     free(s);
     return NULL;

@@ -131,7 +131,7 @@ static void each_link(void *arg, const struct ip_list *ips, relay_link_fn fn, vo
 /* All four checks pass with this state, if the Pod is on the right node. */
 static void reset(const char *pods_node)
 {
-    handoff_checks_rest(&lab.checks);
+    handoff_checks_reset(&lab.checks);
     memset(&lab, 0, sizeof(lab));
     fake_clock.ns = 1000 * NS_PER_SEC;
     lab.options = (struct relay_options){.node = SELF,
@@ -173,7 +173,7 @@ static enum handoff_result give(void)
 static enum handoff_result shadow(void)
 {
     lab.node = NULL;
-    return handoff_checks_shadow(&lab.checks, &lab.flow, &lab.node);
+    return handoff_checks_may_send_shadow(&lab.checks, &lab.flow, &lab.node);
 }
 
 static enum handoff_result take(void)
@@ -183,7 +183,7 @@ static enum handoff_result take(void)
 
 static enum handoff_result keep(void)
 {
-    return handoff_checks_keep(&lab.checks, &lab.flow, PEER);
+    return handoff_checks_may_store_shadow(&lab.checks, &lab.flow, PEER);
 }
 
 /* After the statement, the entry node's two checks have these results. */
@@ -391,7 +391,7 @@ static void a_known_node_needs_no_endpoint(void **state)
     (void)state;
     reset(NULL);
     lab.node = PEER;
-    assert_int_equal(handoff_checks_shadow(&lab.checks, &lab.flow, &lab.node), HANDOFF_OK);
+    assert_int_equal(handoff_checks_may_send_shadow(&lab.checks, &lab.flow, &lab.node), HANDOFF_OK);
 }
 
 static void unlisted_pods_are_forgotten_without_a_rest(void **state)
