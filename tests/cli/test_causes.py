@@ -953,7 +953,7 @@ def test_a_node_that_is_off_is_no_problem_after_a_drain(cluster, drain):
 
 @pytest.mark.parametrize("has_flag", [False, True])
 def test_status_names_the_node_that_blocks_forwarding(cluster, has_flag):
-    """Earlier releases say only in words that another node is at fault."""
+    """Builds before 0.2.0 say only in words that another node is at fault."""
     for name in IPS:
         reason = "this node has no address" if name == "oak" else "it is another node" if has_flag else "IPv4 on eth0: oak does not reply"
         cluster.report(name, forwarding=reason, annotations={"steellb.io/interfaces": f"speaker-{name}\neth0 192.0.2.0/24\n!"},

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Verdicts follow the keys of a speaker's report, whatever its texts say. Earlier releases have only texts, and get the same verdicts."""
+"""Verdicts follow the keys of a speaker's report, whatever its texts say. The texts of builds before 0.2.0 give the same verdicts."""
 # ruff: noqa: F811
 import pytest
 

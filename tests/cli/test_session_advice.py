@@ -14,7 +14,7 @@ from test_causes import IPS, cluster, printed, server, sessions_down  # noqa: F4
     ("noOpen", "connection reset by peer", "add the node as a neighbor if the router lacks it"),
     ("lost", None, "Wait for the session to return")])
 def test_the_advice_fits_the_stage_at_which_a_session_failed(cluster, kind, earlier, step):
-    """Speakers of earlier releases report only the text."""
+    """Speakers of builds before 0.2.0 report only the text."""
     def advice():
         line = printed(cluster)[2]
         assert step in line and "AS" not in line, line

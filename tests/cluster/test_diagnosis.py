@@ -117,7 +117,7 @@ class Lab:
         for path in self.paths.values():
             path.mkdir()
             (path / "ip").symlink_to(shutil.which("ip", path=ENV["PATH"]))
-        # There is no kubelet: this runs the command in the namespace of the Pod's node. Like an earlier release, it lacks
+        # There is no kubelet: this runs the command in the namespace of the Pod's node. Like a build before 0.2.0, it lacks
         # --hops, so the hop tests here are those of the background. test_hops.py has the requested ones.
         nodes = "*--hops*) exit 2;; " + "".join(f'*speaker-{n}*) at="{shlex.join(net.command(n, binary()))}";; ' for n in NODES)
         kubectl = self.paths["admin"] / "kubectl"

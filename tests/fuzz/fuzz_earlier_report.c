@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Input: a text that a speaker of an earlier release reports. */
+/* Input: a text that a speaker of a build before 0.2.0 reports. */
 #include "model/earlier_report.h"
 
 #include "base/mem.h"

@@ -119,7 +119,7 @@ def test_a_service_that_only_this_node_can_serve(site):
     [web] = site.api.list("services")["items"]
     site.api.put("services", {**web, "spec": {**web["spec"], "externalTrafficPolicy": "Local"}})
     assert "Layer 2 IPs of default/web" in until_dependents(site, "layer2")
-    until_dependents(site, "layer2", edit="""sed 's/"drain":/"unknown":/'""")  # as a speaker of an earlier release replies
+    until_dependents(site, "layer2", edit="""sed 's/"drain":/"unknown":/'""")  # as a build before 0.2.0 replies
 
 
 def test_clients_on_the_node_do_not_count(site):

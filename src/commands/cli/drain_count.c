@@ -25,7 +25,7 @@ bool drain_state_is_idle(const struct drain_state *s)
     return s->connections == 0 && json_array_size(s->dependents) == 0;
 }
 
-/* Speakers of earlier releases list no dependents. */
+/* Speakers of builds before 0.2.0 list no dependents. */
 static json_t *announcements_of(const json_t *status)
 {
     json_t *all = json_array();
@@ -53,7 +53,7 @@ static bool read_state(struct drain_state *ret, json_t *status)
     drain_state_done(ret);
     ret->handoff = json_incref(handoff);
     ret->warnings = json_incref(warnings);
-    /* A release without the hand-off keeps its Layer 2 IPs in a drain. */
+    /* A build without the hand-off keeps its Layer 2 IPs in a drain. */
     ret->dependents =
         dependents == NULL && handoff != NULL ? announcements_of(status) : json_incref(dependents);
     return ret->connections >= 0;

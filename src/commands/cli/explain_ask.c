@@ -112,7 +112,7 @@ int explain_find_run(struct cli_options *o, struct arena *a, struct err *err)
         return err_set(err, -EACCES, "%s; for a cluster, use --cluster", err_text(&no_run));
     if (json_object_get(status, "folder") == NULL)
         return 0;
-    told = json_object_get(status, "evaluation"); /* earlier releases lack it */
+    told = json_object_get(status, "evaluation"); /* builds before 0.2.0 lack it */
     folder = arena_strdup(a, told != NULL ? json_member_text(told, "path")
                                           : json_member_text(status, "folder"));
     o->files = (struct path_list){.items = arena_memdup(a, &folder, sizeof(folder)), .count = 1};
@@ -152,7 +152,7 @@ static bool is_announcer(const struct plan *plan, int service, size_t node)
            (bgp != NULL && bgp[node].reason == BGP_OK);
 }
 
-/* Speakers of earlier releases do not support this request, and never wait for the proxy. */
+/* Speakers of builds before 0.2.0 do not support this request, and never wait for the proxy. */
 static void add_if_waiting(struct plan_steps *h, struct pod_exec *run, const char *node,
                            const char *service)
 {
@@ -233,7 +233,7 @@ static const char *target(struct ip ip, uint16_t port, struct arena *a)
     return arena_printf(a, "%s:%u", ip_format_host(ip).s, port);
 }
 
-/* Reads an element of the output of `steellb probe`. Earlier releases do not give `via`. */
+/* Reads an element of the output of `steellb probe`. Builds before 0.2.0 do not give `via`. */
 static struct probe_fsm probe_of(const json_t *answer, struct ip ip)
 {
     struct probe_fsm f = {.question = {.ip = ip, .via = ip}};

@@ -50,7 +50,7 @@ static bool begin_probe(struct pod_exec *ret, const struct testing *t, const cha
     return true;
 }
 
-/* NULL after an error, as from a speaker of an earlier release. */
+/* NULL after an error, as from a speaker of a build before 0.2.0. */
 static json_t *end_probe(const struct testing *t, struct pod_exec *run)
 {
     CLEANUP(text_done) struct text output = {0};

@@ -81,7 +81,7 @@ struct string_list status_strings(const json_t *array, struct arena *a)
     return list;
 }
 
-/* An earlier release reports only its own endpoint. */
+/* A build before 0.2.0 reports only its own endpoint. */
 struct string_list status_unready_nodes(const json_t *status, const json_t *entry, struct arena *a)
 {
     const json_t *nodes = json_object_get(entry, "notReadyOn");

@@ -69,7 +69,7 @@ static struct overview_line controller_line(const struct plan *p, struct arena *
                                   NULL};
 }
 
-/* An image's tag need not tell the version. Speakers of MetalLB and of earlier releases report
+/* An image's tag need not tell the version. Speakers of MetalLB and of builds before 0.2.0 report
  * none. */
 static const char *versions_text(const struct plan *p, const struct node_reports *reports,
                                  struct arena *a)
@@ -181,7 +181,7 @@ static const char *fast_text(const struct node_reports *reports, struct arena *a
     return reports->whole_count > 0 ? "off" : "not known";
 }
 
-/* The annotation of an earlier release does not show these capabilities. */
+/* The annotation of a build before 0.2.0 does not show these capabilities. */
 static bool is_uncertain(const struct plan *p, enum feature f, const char *blocker)
 {
     return (f == FEATURE_HANDOVER || f == FEATURE_REACHABILITY) &&

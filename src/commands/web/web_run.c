@@ -61,7 +61,7 @@ static void index_status(struct run_source *r)
     }
 }
 
-/* A process of an earlier release does not report its options. */
+/* A process of a build before 0.2.0 does not report its options. */
 static void take_options(struct run_source *r, struct arena *a)
 {
     const json_t *status = r->source.speaker, *told = json_object_get(status, "evaluation");

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Speakers of earlier releases, and MetalLB's, report some facts only as text. This is the only
+ * Speakers of builds before 0.2.0, and MetalLB's, report some facts only as text. This is the only
  * file that takes their texts apart. Its phrases match what those speakers send, so do not change
  * them when a current message changes.
  */

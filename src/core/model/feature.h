@@ -38,7 +38,7 @@ enum { FEATURES = FEATURE_SERVING_ALWAYS + 1 };
 const char *feature_name(enum feature f);    /* "conflict-detection" */
 uint32_t capability_named(const char *name); /* 0 if this release does not know the name */
 
-/* What can be seen in the report of a release that does not advertise capabilities. */
+/* What can be seen in the report of a build that does not advertise capabilities. */
 struct legacy_report {
     size_t mac_count;
     bool knows_homes, knows_handover, is_witness;

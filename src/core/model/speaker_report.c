@@ -225,7 +225,7 @@ static void add_unprotected(struct text *t, const struct speaker_report *r, stru
     add_strings(t, "unprotected", &texts);
 }
 
-/* The facts that earlier releases report only in their texts. */
+/* The facts that builds before 0.2.0 report only in their texts. */
 static void add_facts(struct text *t, const struct speaker_report *r)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();

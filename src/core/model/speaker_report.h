@@ -29,7 +29,7 @@
  * Readers skip keys and causes that they do not know.
  *
  * Texts are for people. A fact that a verdict needs gets a key. "gatewayFaults" and "unprotected"
- * repeat two keys as text for earlier releases, whose own reports have no "format".
+ * repeat two keys as text for builds before 0.2.0, whose own reports have no "format".
  */
 #pragma once
 
@@ -71,10 +71,10 @@ struct unprotected {
     size_t more;              /* nodes that are not listed */
 };
 
-/* How the node's Service proxy works. Releases without node pools do not report it. */
+/* How the node's Service proxy works. Builds without node pools do not report it. */
 enum proxy_mode { PROXY_UNREPORTED, PROXY_IPVS, PROXY_OTHER };
 /* The values on one node of a BGPPeer with ANNOTATION_PEER_FROM, ANNOTATION_SOURCE_FROM or
- * ANNOTATION_ASN. Releases without these annotations report none. */
+ * ANNOTATION_ASN. Builds without these annotations report none. */
 struct resolved_peer {
     const char *peer;
     struct ip address, source; /* IP_NONE: not known */

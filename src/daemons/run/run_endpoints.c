@@ -107,7 +107,7 @@ static const char *last_to_fail(const struct run_endpoints *e, const struct prob
 static void tell_members(struct run_endpoints *e)
 {
     struct member_unready u = {0};
-    /* Earlier releases would take the Service that the marker replaces for ready. */
+    /* Builds before 0.2.0 would take the Service that the marker replaces for ready. */
     bool may_mark = e->options.membership != NULL &&
                     feature_is_active(member_features(e->options.membership), FEATURE_LAST_RESORT);
 

@@ -147,7 +147,7 @@ static int by_severity(const void *x, const void *y)
     return ip_eq(a->ip, b->ip) ? strcmp(a->service, b->service) : ip_cmp(a->ip, b->ip);
 }
 
-/* `status` of earlier releases reads the failing addresses from an annotation. */
+/* `status` of builds before 0.2.0 reads the failing addresses from an annotation. */
 static void annotate_silent(const struct speaker *sp, const struct collected *c)
 {
     CLEANUP(text_done) struct text t = {0};

@@ -34,7 +34,7 @@ enum handoff_result {
     HANDOFF_UNCONFIRMED,
     HANDOFF_FULL,
     HANDOFF_RETURNED,      /* the Pod's node has given it back */
-    HANDOFF_RETURNED_IDLE, /* the same, from the release 1a29b0bf */
+    HANDOFF_RETURNED_IDLE, /* the same, from the build 1a29b0bf */
     HANDOFF_CLOSED,        /* it was adopted, and the entry node's entry is of no more use */
     HANDOFF_NO_BYPASS,     /* the Pod's node has it, and cannot give it back; never sent */
 };

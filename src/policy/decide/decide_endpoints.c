@@ -19,7 +19,7 @@ bool decide_is_unready(const struct decide_node *n, const struct object *service
     return false;
 }
 
-/* With publishNotReadyAddresses, a terminating endpoint is still ready. Earlier releases do not
+/* With publishNotReadyAddresses, a terminating endpoint is still ready. Builds before 0.2.0 do not
  * yield for it. */
 static bool is_ending(const struct decide_world *w, const struct endpoint *e)
 {
@@ -69,7 +69,7 @@ static void sum_slice(struct endpoint_sum *sum, struct serving *serving,
 }
 
 /* With publishNotReadyAddresses, a ready endpoint need not serve. A Pod that still serves yields
- * only to one that serves too. BGP and earlier releases have no higher grades for that. */
+ * only to one that serves too. BGP and builds before 0.2.0 have no higher grades for that. */
 static struct bitset takers_of(const struct endpoint_sum *sum, const struct serving *serving,
                                const struct decide_world *w)
 {

@@ -166,7 +166,7 @@ int decide_address_owner(const struct decide_world *w, struct ip address)
     return -1;
 }
 
-/* Does the node have an address in the same network as `address`? Earlier releases assume so if
+/* Does the node have an address in the same network as `address`? Builds before 0.2.0 assume so if
  * its list is incomplete. */
 bool decide_is_near(const struct decide_world *w, const struct decide_node *n, struct ip address)
 {

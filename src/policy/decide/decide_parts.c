@@ -13,7 +13,7 @@
  * 2. A part whose first choice may not announce it goes to the first node in its election that has
  * no other part, or else to the first one.
  *
- * Speakers of MetalLB and of earlier releases announce all addresses of a Service from the node
+ * Speakers of MetalLB and of builds before 0.2.0 announce all addresses of a Service from the node
  * elected for its first address. While such a speaker is alive, all speakers do the same.
  */
 #include "decide/decide_int.h"

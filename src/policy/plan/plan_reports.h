@@ -23,7 +23,7 @@ struct node_report {
 
 struct node_reports {
     struct node_report *items;
-    size_t whole_count; /* the others are of earlier releases, and only list failures */
+    size_t whole_count; /* the others are of builds before 0.2.0, and only list failures */
     size_t count;
     struct string_list lost; /* the nodes that most other speakers do not reach by gossip */
     struct string_list

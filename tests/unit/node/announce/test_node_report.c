@@ -179,7 +179,7 @@ static void more_missing_interfaces_than_fit(void **state)
     advertise(n, "one", text_str(&names));
     oak = heard(n);
     assert_true(is_cut_off(&oak, n->f.pool.prefixes[0].addr));
-    /* Earlier releases would take an empty list for a speaker that cannot yield. */
+    /* Builds before 0.2.0 would take an empty list for a speaker that cannot yield. */
     assert_int_equal(membership_interfaces(n->elm, "oak")->report.mac_count, 1);
     fake_interface_put("enx020000000039", 3, "");
     assert_int_equal(heard(n).cut_off_count, 0);

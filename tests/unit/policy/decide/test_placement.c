@@ -164,7 +164,7 @@ static void other_speakers(void **state)
         f.nodes[i].capabilities = CAPABILITY(FEATURE_HOMES);
     }
     assert_int_equal(owner_of(&f, &s), (by_hash + 1) % NODE_COUNT);
-    f.nodes[0].capabilities = 0; /* an earlier release */
+    f.nodes[0].capabilities = 0; /* a build before 0.2.0 */
     assert_int_equal(owner_of(&f, &s), by_hash);
     p = placement_new(&f.world, f.arena);
     assert_false(placement_applies(&p, &s, f.arena));
