@@ -14,35 +14,36 @@ nav:
       - networks.md
       - install.md
       - faq.md
+  - Coming from MetalLB:
+      - upgrade-from-metallb.md
+      - differences.md
   - Concepts:
       - layer2.md
       - bgp.md
-      - one-peer.md
       - connections.md
       - readiness.md
       - failures.md
   - Configuration:
       - services.md
       - addresses.md
-      - sharing.md
-      - balancing.md
-      - dmz.md
-      - node-ips.md
       - bgp-recipes.md
   - Operations:
       - production.md
       - maintenance.md
       - upgrade.md
-      - manifests-in-git.md
       - security.md
   - Solving problems:
       - troubleshooting.md
       - alerts.md
       - diagnosis.md
       - web.md
-  - Coming from MetalLB:
-      - upgrade-from-metallb.md
-      - differences.md
+  - Optional features:
+      - sharing.md
+      - balancing.md
+      - dmz.md
+      - node-ips.md
+      - one-peer.md
+      - manifests-in-git.md
   - Replacing other tools:
       - control-plane.md
       - control-plane-from.md
@@ -82,7 +83,7 @@ validation:
 theme:
   name: material
   font: false # Web fonts would be loaded from another host.
-  features: [content.code.copy, navigation.footer, navigation.sections, search.highlight]
+  features: [content.code.copy, navigation.footer, search.highlight]
   palette:
     - {media: "(prefers-color-scheme: light)", scheme: default, primary: blue grey, toggle: {icon: material/weather-night, name: Dark mode}}
     - {media: "(prefers-color-scheme: dark)", scheme: slate, primary: blue grey, toggle: {icon: material/weather-sunny, name: Light mode}}

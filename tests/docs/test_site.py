@@ -17,6 +17,8 @@ from lab.programs import Program
 from lab.registry import free_port
 
 REPOSITORY = {"GITHUB_SERVER_URL": "https://git.example", "GITHUB_REPOSITORY": "owner/steellb", "GITHUB_SHA": "abc"}
+MENU = ".md-nav--primary"
+IS_IN_WINDOW = "return arguments[0].getBoundingClientRect().bottom <= innerHeight"
 # Loads the given pages, and returns each link or image on this server whose file or anchor is missing.
 BROKEN_LINKS = """return (async () => {
     const pages = new Map(), broken = [];
@@ -88,6 +90,25 @@ def test_all_links_work_in_a_browser(site, url, browser):
     assert browser.errors() == []
 
 
+def test_the_first_screen_has_the_first_commands(url, browser):
+    browser.open(url + "index.html")
+    for selector, text in (("pre", "make demo"), ("pre", "make test"), ("li", "readiness"), ("p", "not been used in production")):
+        assert browser.script(IS_IN_WINDOW, browser.find("article " + selector, text)), text
+
+
+def test_the_menu_fits_the_window_and_unfolds(url, browser):
+    browser.open(url + "index.html")
+    sections = browser.all(MENU + " > ul > li")
+    assert all(browser.script(IS_IN_WINDOW, section) for section in sections)
+    assert "Coming from MetalLB" in [section.text for section in sections[:3]]
+    for section, page in (("Coming from MetalLB", "Migrate from MetalLB"), ("Optional features", "Node IPs")):
+        assert not browser.find(MENU + " a", page).is_displayed()
+        browser.click(MENU + " label", section)
+        browser.until(lambda: not browser.script("return document.getAnimations().length"), "the section has unfolded")
+        browser.click(MENU + " a", page)
+        browser.until_text(page, "h1")
+
+
 @pytest.mark.parametrize(("query", "place"), [
     ("asPathPrepend", "crds.html"), ("passiveMode", "crds.html"), ("NO_COLOR", "commands/steellb.html"),
     ("steellb drain", "commands/steellb-drain.html"), ("--drain-delay", "commands/steellb-speaker.html"),
@@ -104,7 +125,7 @@ def test_the_search_finds_fields_and_options(url, browser, query, place):
 
 @pytest.mark.parametrize(("query", "place"), [
     ("client ip", "services.html"), ("service unreachable", "troubleshooting.html"), ("external ip pending", "troubleshooting.html"),
-    ("requirements", "networks.html"), ("how do I reboot a node?", "maintenance.html")])
+    ("requirements", "networks.html"), ("how do I reboot a node?", "maintenance.html"), ("k3s", "networks.html")])
 def test_the_first_result_answers_a_common_question(url, browser, query, place):
     def first():
         return browser.script('return document.querySelector(".md-search-result__item a")?.href ?? ""')
