@@ -566,7 +566,7 @@ static const char *remark_on(const struct plan_steps *h, struct arena *a)
     if (e->doubt != NULL && e->doubt != e->shared)
         return e->doubt->code == PROBLEM_GATEWAY_UNUSABLE ? e->doubt->args[2]
                                                           : gist_of(e->doubt->brief, a);
-    if (h->problem != NULL && h->problem == e->outside)
+    if (h->problem != NULL && (h->problem == e->outside || h->problem == e->stale_route))
         return h->problem->brief;
     if (h->is_unreported)
         return "it answers, but no speaker reports it";

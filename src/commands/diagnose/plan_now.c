@@ -437,9 +437,10 @@ static void note_nodes(struct plan_steps *h, const struct plan *p, const struct 
 
 static void suspect_stale_routes(struct plan_steps *h, const struct view *v)
 {
-    const struct problem *stale = stale_routes_problem(v, time(NULL) * NS_PER_SEC, h->arena);
+    const int64_t now_ns = time(NULL) * NS_PER_SEC;
+    const struct problem *stale = stale_routes_problem(v, now_ns, true, h->arena);
 
-    h->evidence.stale_route = stale;
+    h->evidence.stale_route = stale_routes_problem(v, now_ns, false, h->arena);
     if (stale != NULL)
         plan_suspect(h, (struct suspect){.problem = stale, .when = IF_PORT_FAILS});
 }

@@ -290,6 +290,9 @@ static struct ending ending_of(const struct evidence *e, const struct witnessed 
 {
     const struct finding *f = &worst->finding;
     const bool is_reached = e->is_reached_from_here && e->not_from_here == NULL;
+    /* Without a second live node, no probe can show whether the router still uses a dead one. */
+    const struct problem *doubt =
+        e->stale_route != NULL && f->cause != CAUSE_ACCEPTED ? e->stale_route : e->doubt;
     const bool is_isolated = f->problem != NULL && f->problem->code == PROBLEM_PORTS_ISOLATED &&
                              e->not_from_here == NULL && e->doubt == NULL &&
                              e->no_announcer == NULL;
@@ -308,8 +311,8 @@ static struct ending ending_of(const struct evidence *e, const struct witnessed 
                                           ? "; it responds to nodes, but not to this machine"
                                           : "; it does not respond to this machine",
                                .problem = e->not_from_here};
-    if (e->doubt != NULL)
-        return (struct ending){.end = ", but clients may be affected", .problem = e->doubt};
+    if (doubt != NULL)
+        return (struct ending){.end = ", but clients may be affected", .problem = doubt};
     if (e->no_announcer != NULL)
         return (struct ending){.end = ", but that report may be out of date",
                                .problem = e->no_announcer};
@@ -401,6 +404,8 @@ static struct service_verdict announced(const struct evidence *e, const struct w
         return failed_probe(e, &worst->finding, a);
     if (e->partial_defect != NULL)
         return stated(e, SERVICE_DEGRADED, " is degraded", e->partial_defect, a);
+    if (e->stale_route != NULL && result_with(e, CAUSE_NEVER_ANSWERED) != NULL)
+        return stated(e, SERVICE_DEGRADED, " is degraded", e->stale_route, a);
     if (is_unreachable(e, unreached))
         return unreachable(e, unreached, a);
     if (e->gateway != NULL)

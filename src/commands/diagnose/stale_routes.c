@@ -50,15 +50,17 @@ static bool has_died_since(const struct node_reports *r, const char *node, int64
                          (string_list_has(&r->silent, node) && o->pod.ready_changed_ns > since_ns));
 }
 
-const struct problem *stale_routes_problem(const struct view *v, int64_t now_ns, struct arena *a)
+const struct problem *stale_routes_problem(const struct view *v, int64_t now_ns, bool counts_med,
+                                           struct arena *a)
 {
     const struct node_reports *r = &v->plan->reports;
 
     for (size_t i = 0; v->route_count > 0 && i < v->plan->cfg->peer_count; i++) {
         const struct peer *peer = &v->plan->cfg->peers[i];
         const int64_t hold_ns = peer->hold_time.ns > 0 ? peer->hold_time.ns : DEFAULT_HOLD_NS;
+        const bool is_slow = peer->bfd == NULL && (counts_med || !peer->fails_over_by_med);
 
-        for (size_t k = 0; peer->bfd == NULL && k < r->lost.count; k++) {
+        for (size_t k = 0; is_slow && k < r->lost.count; k++) {
             const char *node = r->lost.items[k];
 
             if (has_died_since(r, node, now_ns - hold_ns) && had_route(v, node, peer))

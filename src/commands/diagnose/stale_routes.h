@@ -6,5 +6,7 @@
 #include "plan/plan.h"
 
 /* Names a dead node that may still get the traffic of the Service. NULL if there is none. `now_ns`
- * counts from 1970 UTC. */
-const struct problem *stale_routes_problem(const struct view *v, int64_t now_ns, struct arena *a);
+ * counts from 1970 UTC. With `counts_med`, a peer with MED failover is included, because its router
+ * may ignore the MED. */
+const struct problem *stale_routes_problem(const struct view *v, int64_t now_ns, bool counts_med,
+                                           struct arena *a);
