@@ -37,11 +37,12 @@ def favor_bfd(router, s):
 
 
 def until_calm(router, s):
-    """FRR 10 restarts its BFD session after the first BGP session, which goes on. Returns how often BFD has been down."""
+    """Returns how often BFD has been down. FRR 10.3 restarts BFD once when the first BGP session is up, and FRR 10.7 does not."""
     favor_bfd(router, s)
     until_both(router, s)
     if router.release() >= (10, 0):
-        s.until_peer("router", lambda p: p["bfd"]["downs"] == 1 and p["bfd"]["state"] == "up", "BFD again")
+        time.sleep(STILL)
+        s.until_peer("router", lambda p: p["bfd"]["downs"] <= 1 and p["bfd"]["state"] == "up", "BFD after at most one restart")
     return s.bgp()["router"]["bfd"]["downs"]
 
 
