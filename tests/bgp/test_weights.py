@@ -20,6 +20,8 @@ from lab.peers import PATIENCE, Bird, ExaBgp, Frr, GoBgp, OpenBgpd
 ADDRESS, ADDRESS6 = "198.18.0.10", "2001:db8:ff00::10"
 ROUTE, ROUTE6 = ADDRESS + "/32", ADDRESS6 + "/128"
 PODS = {"oak": 1, "elm": 2, "fir": 7}
+RATIOS = sorted(count / max(PODS.values()) for count in PODS.values())
+ROUNDING = 1 / 254  # FRR 10 scales the largest weight to 254 or 255, and rounds the others down
 AT = {"oak": "192.0.2.11", "elm": "192.0.2.12", "fir": "192.0.2.13"}
 CONNECTIONS = 1000
 CHANCE = 4.5  # standard deviations: routers choose by a hash
@@ -134,7 +136,7 @@ def test_connections_are_shared_by_pods(net, daemon, make):
         for to, route in ((ADDRESS, ROUTE), (ADDRESS6, ROUTE6)):
             def is_weighed(route=route):  # next hops of IPv6 are link-local
                 weights = sorted(router.kernel_weights(route).values())
-                return weights and [w / weights[0] for w in weights] == sorted(PODS.values())
+                return [w / weights[-1] for w in weights] == pytest.approx(RATIOS, abs=ROUNDING)
             try:
                 until(is_weighed, PATIENCE, "the weights in the kernel", step=0.1)
             except AssertionError:
