@@ -4,12 +4,15 @@
 
     bench/clients.py                                                    the events of the group `health`, with SteelLB and MetalLB
     bench/clients.py --only stall2,crash --products steellb --rounds 3
-    bench/clients.py --only upgrade --products 50a9457,metallb --fail-on-loss
+    bench/clients.py --only upgrade --products 50a9457,metallb-native --fail-on-loss
     bench/clients.py --only restart --products steellb --fail-on-break
     bench/clients.py --cilium --only outages,pods                       with Cilium in place of kube-proxy
 
 It counts broken TCP connections, lost new connections and the longest gap of a UDP flow, for Layer 2 and BGP and for both traffic
-policies. docs/measurements.md describes the events and the method. Markdown tables go to stdout, and progress goes to stderr.
+policies. The product `metallb` has its chart's defaults, so frr-k8s holds its BGP sessions. `metallb-native` uses the native BGP mode.
+The event `restart` restarts the DaemonSet of the speakers, and leaves the Pods of frr-k8s running.
+
+docs/measurements.md describes the events and the method. Markdown tables go to stdout, and progress goes to stderr.
 The exit status is 1 if an event could not be completed.
 """
 import argparse
@@ -30,7 +33,7 @@ from clients_cluster import Cluster
 from clients_events import EVENTS, GROUPS
 from clients_meter import Meter, say
 from clients_network import BRIDGE, Layout
-from clients_results import Result, failovers, table, totals
+from clients_results import Findings, failovers, memory, table, totals
 from lab import runtime
 from lab.client import ApiError
 from lab.folder import NODES
@@ -68,7 +71,7 @@ def make_lab(layout: Layout, images: str, options: argparse.Namespace) -> Lab:
     return CiliumLab(None, {"devices": ["eth0", BRIDGE]}, **shared)  # Cilium does not select a bridge by itself
 
 
-def play(layout: Layout, steps: list[Step], images: str, options: argparse.Namespace, results: list[Result]) -> Step | None:
+def play(layout: Layout, steps: list[Step], images: str, options: argparse.Namespace, findings: Findings) -> Step | None:
     """Takes steps from the list and plays them on a new cluster. Stops at a step that fails, and returns it."""
     with make_lab(layout, images, options) as lab:
         cluster = Cluster(lab, layout, options)
@@ -78,7 +81,7 @@ def play(layout: Layout, steps: list[Step], images: str, options: argparse.Names
             try:
                 cluster.install(step.product)
                 cluster.reset()
-                EVENTS[step.event].play(cluster, Meter(cluster.network, step.product, options.rate, results, options.raw), step.node)
+                EVENTS[step.event].play(cluster, Meter(cluster.network, step.product, options.rate, findings, options.raw), step.node)
             except (AssertionError, ApiError, subprocess.TimeoutExpired):
                 traceback.print_exc()
                 return step
@@ -139,22 +142,22 @@ def parse_options() -> argparse.Namespace:
 def main() -> int:
     options = parse_options()
     os.environ.update(STEELLB=options.steellb, OPTIMIZED_PEERS="")  # no CPU time is measured, so the builds of the tests are enough
-    modules = ["kube", "kubectl", *(["metallb", "metallb-chart"] if "metallb" in options.products else [])]
-    modules += ["metallb-chart", "cilium-agent"] if options.cilium else []
+    modules = clients_products.modules(options.products) + (["metallb-chart", "cilium-agent"] if options.cilium else [])
     if reason := runtime.missing() or runtime.fetch(modules):
         print(f"skipped: {reason}")
         return common.SKIPPED
-    results: list[Result] = []
-    failed = []
+    print(clients_products.versions(options.products), end="\n\n", flush=True)
+    findings, failed = Findings(), []
+    results = findings.results
     try:
         with tempfile.TemporaryDirectory() as images, contextlib.redirect_stdout(sys.stderr):
             clients_products.pack(pathlib.Path(images), options.products, options.image)
             for layout, steps in plan(options).items():
                 while steps:
-                    if step := play(layout, steps, images, options, results):
+                    if step := play(layout, steps, images, options, findings):
                         failed.append(step)
     finally:
-        print(*filter(None, (table(results), totals(results), failovers(results, options.rate))), sep="\n\n")
+        print(*filter(None, (table(results), totals(results), failovers(results, options.rate), memory(findings.footprints))), sep="\n\n")
     for step in failed:
         print(f"\nThe event {step.event} could not be completed with {step.product}.")
     has_loss = any(result.counts.lost for result in results)

@@ -71,8 +71,9 @@ class Cluster:
         self.until_rolled_out()
 
     def until_rolled_out(self) -> None:
-        for workload in "deployment/metallb-controller", "daemonset/metallb-speaker":
-            self.lab.kubectl("rollout", "status", workload, "--namespace", NAMESPACE)
+        for kind in "Deployment", "DaemonSet":
+            for workload in self.admin.list(kind, NAMESPACE):
+                self.lab.kubectl("rollout", "status", f"{kind}/{workload['metadata']['name']}", "--namespace", NAMESPACE)
 
     def delete_forwarding_tables(self) -> None:
         """They work for five more minutes, and would keep the connections of the next product open."""
@@ -93,12 +94,21 @@ class Cluster:
         self.apply(pool("layer2", *(ip + network.host_length for pair in network.layer2.values() for ip in pair)))
         self.apply(pool("bgp", *(ip + network.host_length for ip in network.bgp)))
         self.advertise()
-        for kind, version, spec in (("BGPAdvertisement", "v1beta1", {"ipAddressPools": ["bgp"]}),
-                                    ("BGPPeer", "v1beta2", {"myASN": NODE_AS, "peerASN": ROUTER_AS, "peerAddress": network.router})):
-            self.apply({"apiVersion": "metallb.io/" + version, "kind": kind, "metadata": {"name": "bgp", "namespace": NAMESPACE},
-                        "spec": spec})
+        self.configure_bgp()
         self.reset()
         time.sleep(STARTED_S)
+
+    def configure_bgp(self) -> None:
+        def put(kind: str, version: str, **spec: object) -> None:
+            self.apply({"apiVersion": "metallb.io/" + version, "kind": kind, "metadata": {"name": "bgp", "namespace": NAMESPACE},
+                        "spec": spec})
+
+        with_bfd = {}
+        if self.network.has_bfd:
+            put("BFDProfile", "v1beta1")
+            with_bfd = {"bfdProfile": "bgp", "connectTime": "1s"}  # otherwise FRR can take two minutes to reconnect after an event
+        put("BGPAdvertisement", "v1beta1", ipAddressPools=["bgp"])
+        put("BGPPeer", "v1beta2", myASN=NODE_AS, peerASN=ROUTER_AS, peerAddress=self.network.router, **with_bfd)
 
     def advertise(self, **spec: object) -> None:
         self.apply(l2_advertisement(ipAddressPools=["layer2", "spare"], **spec))
@@ -179,4 +189,6 @@ class Cluster:
         network = self.network
         homes = {ip: node for node, pair in network.layer2.items() for ip in pair}
         wait(lambda: all(network.next_hops(ip) == len(self.nodes) for ip in network.bgp), "the router has a route through each node")
+        if network.has_bfd:
+            wait(lambda: network.bfd_sessions() == len(self.nodes), "BFD is up with each node")
         wait(lambda: network.owners(list(homes)) == list(homes.values()), "each node answers for its Layer 2 IPs")

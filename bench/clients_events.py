@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The events of clients.py. Each starts on a healthy cluster, hits one node, and undoes its changes."""
+import collections
 import contextlib
 import dataclasses
 import functools
@@ -9,11 +10,12 @@ import signal
 import time
 import typing
 
+import common
 from clients_cluster import Cluster, container, is_running, service_name, wait
 from clients_meter import Meter, say
 from clients_network import BRIDGE, DISCARD_PORT, Layout
 from clients_products import OUR_IMAGE, TITLES
-from clients_results import DEATH
+from clients_results import DEATH, EACH_NODE, ONCE
 from lab import cgroups, earlier, kubelets
 from lab.netns import until
 from lab.objects import NAMESPACE, pool
@@ -55,6 +57,31 @@ def recover(cluster: Cluster) -> None:
 def quiet(_cluster: Cluster, meter: Meter, node: str) -> None:
     with meter.measure("nothing happens", node):
         time.sleep(3)
+
+
+def footprint(cluster: Cluster, pods: list[dict]) -> dict[str, float]:
+    """MiB for each program in these Pods, without their sandboxes. It is the median of five samples, because probes start processes."""
+    samples = []
+    for _ in range(5):
+        programs: dict[str, float] = collections.defaultdict(float)
+        for pid in {pid for pod in pods for pid in cgroups.processes(cluster.lab.net.tag, "pod" + pod["metadata"]["uid"])}:
+            with contextlib.suppress(OSError, KeyError):  # the process has ended
+                name, mib = pathlib.Path(f"/proc/{pid}/comm").read_text().strip(), common.memory([pid])["Pss"] / 1024
+                if not name.startswith(("pause", "runc")):
+                    programs[name] += mib
+        samples.append(programs)
+        time.sleep(0.3)
+    return sorted(samples, key=lambda sample: sum(sample.values()))[len(samples) // 2]
+
+
+def memory(cluster: Cluster, meter: Meter, _node: str) -> None:
+    """The Pods of DaemonSets count for their node, and the others for the cluster. The client's connections are open meanwhile."""
+    pods = cluster.admin.list("Pod", NAMESPACE)
+    daemons = [pod for pod in pods if pod["metadata"]["ownerReferences"][0]["kind"] == "DaemonSet"]
+    with meter.measure("the memory is measured", *cluster.nodes, wait_s=PROTECTED_S):
+        for node in cluster.nodes:
+            meter.record_memory(EACH_NODE, footprint(cluster, [pod for pod in daemons if pod["spec"]["nodeName"] == node]))
+        meter.record_memory(ONCE, footprint(cluster, [pod for pod in pods if pod not in daemons]))
 
 
 # --- speakers ---
@@ -115,6 +142,7 @@ def busy(cluster: Cluster, meter: Meter, node: str) -> None:
 
 
 def restart(cluster: Cluster, meter: Meter, _node: str) -> None:
+    """Restarts the speakers' DaemonSet. frr-k8s has a DaemonSet of its own, whose Pods keep running."""
     with meter.measure("rolling restart of the speakers", *cluster.nodes), cluster.hand_offs(*cluster.nodes) as counts:
         cluster.lab.kubectl("rollout", "restart", "daemonset/metallb-speaker", "--namespace", NAMESPACE)
         cluster.until_rolled_out()
@@ -401,9 +429,11 @@ class Event:
 
 
 SPLIT = Layout(3, is_split=True)
+WITH_BFD = tuple(product for product in TITLES if product != "metallb-native")
 # Short stalls come first, because a timeout that has grown in other events would hide them.
 GROUPS = {
     "health": {"quiet": Event(quiet),
+               "memory": Event(memory),
                "stall0.5": Event(functools.partial(stall, seconds=0.5), repeats=2),
                "stall2": Event(functools.partial(stall, seconds=2), repeats=2),
                "crash": Event(crash, repeats=2),
@@ -418,6 +448,7 @@ GROUPS = {
                "lone-bridge": Event(lone_bridge, Layout(1, is_split=True))},
     "outages": {"blip": Event(blip),
                 "death": Event(death),
+                "death-bfd": Event(functools.partial(death, title=DEATH + ", with BFD"), Layout(3, has_bfd=True), products=WITH_BFD),
                 "death-in-pair": Event(functools.partial(death, title="one of two nodes dies"), Layout(2)),
                 "death-med": Event(death_with_med),
                 "maintenance": Event(maintenance, needs_kube_proxy=True),
@@ -429,7 +460,7 @@ GROUPS = {
              "scale": Event(scale),
              "drain": Event(drain)},
     "upgrades": {"restart": Event(restart),
-                 "upgrade": Event(upgrade, products=("metallb", *earlier.COMMITS)),
+                 "upgrade": Event(upgrade, products=("metallb-native", *earlier.COMMITS)),
                  "rollback": Event(rollback, products=earlier.COMMITS),
-                 "adopt": Event(adopt, products=("metallb",))}}
+                 "adopt": Event(adopt, products=("metallb-native",))}}
 EVENTS = {name: event for group in GROUPS.values() for name, event in group.items()}

@@ -15,7 +15,7 @@ import typing
 
 import clients_traffic
 from clients_network import Network
-from clients_results import COLUMNS, Result, row
+from clients_results import COLUMNS, Findings, Footprint, Result, memory, row
 
 TAIL_S = 2  # after an event, so that every open connection sends again
 
@@ -27,8 +27,8 @@ def say(text: str) -> None:
 
 
 class Meter:
-    def __init__(self, network: Network, product: str, rate: int, results: list[Result], raw: typing.TextIO | None):
-        self.network, self.product, self.rate, self.results, self.raw = network, product, rate, results, raw
+    def __init__(self, network: Network, product: str, rate: int, findings: Findings, raw: typing.TextIO | None):
+        self.network, self.product, self.rate, self.findings, self.raw = network, product, rate, findings, raw
         self.neighbors = pathlib.Path(network.net.folder, "neighbors")
         self.client: typing.Any = None
 
@@ -73,8 +73,12 @@ class Meter:
         self._record([Result(event, self.product, COLUMNS[2 * (ip in network.bgp) + i % 2], ip, clients_traffic.Counts(**counts[i]),
                              self.owners(ip)) for i, ip in enumerate(ips)])
 
+    def record_memory(self, place: str, programs: dict[str, float]) -> None:
+        self.findings.footprints.append(Footprint(self.product, place, programs))
+        say(memory(self.findings.footprints[-1:]).splitlines()[-1])
+
     def _record(self, results: list[Result]) -> None:
-        self.results.extend(results)
+        self.findings.results.extend(results)
         say(row(results))
         for result in results if self.raw else ():
             print(json.dumps(dataclasses.asdict(result)), file=self.raw, flush=True)

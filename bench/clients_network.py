@@ -21,14 +21,17 @@ DISCARD_PORT = 9
 
 @dataclasses.dataclass(frozen=True)
 class Layout:
-    """If `is_split`, the clients have a network of their own. Each node joins it with a bridge that also has a virtual machine."""
+    """If `is_split`, the clients have a network of their own. Each node joins it with a bridge that also has a virtual machine.
+    If `has_bfd`, the BGP sessions use BFD, with the default timers of 3 times 300 ms."""
     nodes: int
     is_split: bool = False
+    has_bfd: bool = False
 
 
 class Network:
     def __init__(self, lab: typing.Any, layout: Layout, is_ipv6: bool):
         self.net, self.nodes, self.is_ipv6 = lab.net, tuple(lab.names), is_ipv6
+        self.has_bfd = layout.has_bfd
         self.family = "IPv6" if self.is_ipv6 else "IPv4"
         self.length, self.host_length = ("/64", "/128") if self.is_ipv6 else ("/24", "/32")
         self.prefix = (("192.0.2.", "203.0.113."), ("2001:db8::", "2001:db8:c::"))[self.is_ipv6][layout.is_split]
@@ -84,8 +87,8 @@ class Network:
         # Hash the 5-tuple. Behind a veth, policy 1 uses the hash of the client's socket, which changes with a retransmission.
         self.net.run("router", "sysctl", "-qw", *(f"net.{family}.fib_multipath_hash_{setting}" for family in ("ipv4", "ipv6")
                                                   for setting in ("policy=3", "fields=0x37")))
-        neighbors = [Neighbor(ip, asn=NODE_AS, families=(self.family.lower(),)) for ip in self.node_ips.values()]
-        Frr(self.net, "router", ROUTER_AS, "192.0.2.8", neighbors).start()
+        neighbors = [Neighbor(ip, asn=NODE_AS, bfd=self.has_bfd, families=(self.family.lower(),)) for ip in self.node_ips.values()]
+        self.frr = Frr(self.net, "router", ROUTER_AS, "192.0.2.8", neighbors).start()
 
     def owners(self, ips: list[str]) -> list[str | None]:
         """The nodes that answer ARP or NDP. The router asks, so that the client's neighbor cache is not affected."""
@@ -100,6 +103,10 @@ class Network:
 
     def next_hops(self, ip: str) -> int:
         return len(re.findall(r"\bvia ", self.net.run("router", "ip", "-6" if self.is_ipv6 else "-4", "route", "show", ip)))
+
+    def bfd_sessions(self) -> int:
+        """The number of the router's BFD sessions that are up."""
+        return sum(peer["status"] == "up" for peer in self.frr.bfd_peers())
 
     @contextlib.contextmanager
     def unplugged(self, port: str) -> typing.Iterator[None]:

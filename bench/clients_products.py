@@ -2,14 +2,18 @@
 """The load balancers that clients.py compares: their charts, values and images."""
 import dataclasses
 import pathlib
+import re
 import subprocess
 
 import common
 from lab import earlier, images
-from lab.programs import folder_of
+from lab.peers import FRR_DAEMONS
+from lab.programs import folder_of, is_prebuilt, kube_command
 
-TITLES = {"steellb": "SteelLB", "no-netadmin": "SteelLB, `speaker.netAdmin: false`", "metallb": "MetalLB",
+TITLES = {"steellb": "SteelLB", "no-netadmin": "SteelLB, `speaker.netAdmin: false`",
+          "metallb": "MetalLB, frr-k8s", "metallb-native": "MetalLB, native",
           **{commit: "SteelLB " + commit for commit in earlier.COMMITS}}
+METALLB = {"metallb": (), "metallb-native": ("--set=frrk8s.enabled=false",)}  # the flags for Helm; frr-k8s is the chart's default
 ROLES = ("controller", "speaker")
 OUR_IMAGE = "steellb:" + images.VERSION
 
@@ -28,13 +32,29 @@ def _image_flag(key: str, program: str) -> str:
 
 def product(name: str, values: list[str]) -> Product:
     """`values` apply only to the chart of this tree."""
-    if name == "metallb":
-        flags = ("--set=frrk8s.enabled=false", *(_image_flag(role + ".image", "metallb-" + role) for role in ROLES))
+    if name in METALLB:
+        flags = (*METALLB[name], *(_image_flag(role + ".image", "metallb-" + role) for role in ROLES))
         return Product(name, folder_of("metallb-chart") / "chart", flags)
     if name in earlier.COMMITS:
         return Product(name, earlier.deploy_of(name) / "chart" / "steellb", (_image_flag("image", "steellb-" + name),))
     own = ["speaker.netAdmin=false"] if name == "no-netadmin" else []
     return Product(name, common.ROOT / "deploy" / "chart" / "steellb", tuple("--set=" + value for value in own + values))
+
+
+def modules(names: list[str]) -> list[str]:
+    """The modules of tools/build-cluster that a cluster with these products needs."""
+    return [*(["kube-1.34", "etcd", "helm-4"] if is_prebuilt() else ["kube"]), "kubectl",
+            *(["metallb", "metallb-chart"] if METALLB.keys() & names else []), *(["frr-k8s"] if "metallb" in names else [])]
+
+
+def versions(names: list[str]) -> str:
+    """Names the versions of Kubernetes and FRR, which depend on this machine."""
+    def version_of(*command: object) -> str:
+        said = subprocess.run([*map(str, command), "--version"], check=True, capture_output=True, text=True).stdout
+        return re.findall(r"\d+(?:\.\d+)+", said)[0]
+
+    users = "The router and MetalLB's frr-k8s Pods run" if "metallb" in names else "The router runs"
+    return f"The nodes run Kubernetes {version_of(*kube_command('kubelet'))}. {users} FRR {version_of(FRR_DAEMONS + '/bgpd')}."
 
 
 def _copy(archive: pathlib.Path, target: pathlib.Path, name: str) -> None:
@@ -51,5 +71,8 @@ def pack(folder: pathlib.Path, names: list[str], our_image: pathlib.Path | None)
         images.make_ours(folder)
     for commit in set(names) & set(earlier.COMMITS):
         _copy(earlier.image_of(commit), folder / f"{commit}.tar", images.name_of("steellb-" + commit))
-    for role in ROLES if "metallb" in names else ():
+    for role in ROLES if METALLB.keys() & names else ():
         images.pack(folder / f"metallb-{role}.tar", images.name_of("metallb-" + role), {role: folder_of("metallb") / role})
+    if "metallb" in names:
+        from lab import frr_images  # the import needs MetalLB's chart
+        frr_images.pack_frr_k8s(folder)

@@ -7,6 +7,7 @@ from clients_traffic import Counts
 
 COLUMNS = ("Layer 2, Cluster", "Layer 2, Local", "BGP, Cluster", "BGP, Local")
 DEATH = "a node dies with one of the Pods"
+EACH_NODE, ONCE = "on each node", "once in the cluster"
 
 
 @dataclasses.dataclass
@@ -18,6 +19,20 @@ class Result:
     ip: str
     counts: Counts
     owners: list[str]  # the successive values in the client's neighbor cache; empty for BGP
+
+
+@dataclasses.dataclass
+class Footprint:
+    """The memory of a product's Pods in one round, as MiB of proportional set size for each program."""
+    product: str
+    place: str  # EACH_NODE or ONCE
+    programs: dict[str, float]
+
+
+@dataclasses.dataclass
+class Findings:
+    results: list[Result] = dataclasses.field(default_factory=list)
+    footprints: list[Footprint] = dataclasses.field(default_factory=list)
 
 
 def cell(results: list[Result]) -> str:
@@ -66,6 +81,22 @@ def failovers(results: list[Result], rate: int) -> str:
         rows.append(f"| {TITLES[product]} | {max(c.gap for c in local):.2f} s | {max(c.last_loss or 0 for c in cluster):.2f} s | {share} |")
     head = ("after a node dies", "its Layer 2 IP responds", "all new connections succeed, with the policy Cluster", "lost in between")
     return _markdown(head, rows) if rows else ""
+
+
+def memory(footprints: list[Footprint]) -> str:
+    """The range over the nodes and rounds, and the programs of the largest footprint; or an empty text."""
+    def total(footprint: Footprint) -> float:
+        return sum(footprint.programs.values())
+
+    groups: dict[tuple[str, str], list[Footprint]] = {}
+    for footprint in footprints:
+        groups.setdefault((footprint.product, footprint.place), []).append(footprint)
+    rows = []
+    for (product, place), group in groups.items():
+        largest = max(group, key=total)
+        parts = ", ".join(f"{name} {mib:.1f}" for name, mib in sorted(largest.programs.items(), key=lambda item: -item[1]))
+        rows.append(f"| {TITLES[product]} | {place} | {min(map(total, group)):.1f} to {total(largest):.1f} MiB | {parts} |")
+    return _markdown(("product", "Pods", "memory (PSS)", "programs of the largest, in MiB"), rows) if rows else ""
 
 
 def table(results: list[Result]) -> str:

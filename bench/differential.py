@@ -159,7 +159,7 @@ def report(heading: str, defaults: Outcome, control: Outcome) -> int:
 def main() -> int:
     options = parse_options()
     os.environ.update(STEELLB=options.steellb, OPTIMIZED_PEERS="")
-    if reason := runtime.missing() or runtime.fetch(["kube", "kubectl"]):
+    if reason := runtime.missing() or runtime.fetch(clients_products.modules([*SIDES.values()])):
         print(f"skipped: {reason}")
         return common.SKIPPED
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)

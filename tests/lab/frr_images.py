@@ -72,15 +72,20 @@ def named(part):
     return sorted({image for text in texts for image in re.findall(r"image: (\S+)", text) if part in image})
 
 
-def pack(folder):
-    metallb, tools, frr_k8s = (folder_of(name) for name in ("metallb", "metallb-frr", "frr-k8s"))
-    scratch = folder / "texts"
+def pack_frr_k8s(folder):
+    """Only the images of frr-k8s and FRR."""
+    frr_k8s, scratch = folder_of("frr-k8s"), folder / "texts"
     scratch.mkdir()
     images.pack(folder / "frr.tar", named("frrouting/frr:"), frr_files(scratch), {"PATH": "/usr/bin"}, links=LINKS)
     images.pack(folder / "frr-k8s.tar", named("/frr-k8s:"), {
         "frr-k8s": frr_k8s / "frr-k8s-controller", "statuscleaner": frr_k8s / "statuscleaner", "frr-metrics": frr_k8s / "metrics",
         "frr-status": frr_k8s / "status", "frr-reloader.sh": frr_k8s / "reloader" / "frr-reloader.sh",
         **with_libraries(commands("bash", "cp"))}, {"PATH": "/usr/bin"}, links=LINKS)
+
+
+def pack(folder):
+    metallb, tools = folder_of("metallb"), folder_of("metallb-frr")
+    pack_frr_k8s(folder)
     images.pack(folder / "speaker.tar", named("/speaker:"), {
         "speaker": metallb / "speaker", "cp-tool": tools / "cp-tool", "frr-metrics": tools / "metrics",
         "frr-reloader.sh": tools / "reloader" / "frr-reloader.sh"})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""bench/run with stand-ins for the benchmarks, and the table from which the README's failover figures come."""
+"""bench/run with stand-ins for the benchmarks, and the products and tables from which the README's figures come."""
 import json
 import os
 import shutil
@@ -70,11 +70,45 @@ def test_wrong_name_is_refused_before_anything_runs(run, word):
     assert (status, ran) == (2, [])
 
 
-def test_failover_table_has_the_published_figures(monkeypatch):
+@pytest.fixture
+def bench(monkeypatch):
+    """Lets a test import the modules of the benchmarks."""
     monkeypatch.syspath_prepend(ROOT / "bench")
-    monkeypatch.setenv("OPTIMIZED_PEERS", "")  # the import would set it for later tests
+    monkeypatch.setenv("OPTIMIZED_PEERS", "")  # an import would set it for later tests
+
+
+def test_failover_table_has_the_published_figures(bench):
     from clients_results import Counts, Result, failovers
     records = map(json.loads, (ROOT / "bench" / "clients.jsonl").read_text().splitlines())
     results = [Result(**{**record, "counts": Counts(**record["counts"])}) for record in records]
-    assert failovers(results, 50).splitlines()[2:] == ["| SteelLB | 0.38 s | 0.38 s | - |", "| MetalLB | 5.76 s | 49.50 s | 34% |"]
+    assert failovers(results, 50).splitlines()[2:] == ["| SteelLB | 0.38 s | 0.38 s | - |",
+                                                       "| MetalLB, native | 5.76 s | 49.50 s | 34% |"]
     assert failovers([], 50) == ""
+
+
+def test_metallb_has_the_defaults_of_its_chart(bench, monkeypatch):
+    import clients_products
+    monkeypatch.setattr(clients_products, "folder_of", lambda module: ROOT / module)
+
+    def values(name):
+        return [flag for flag in clients_products.product(name, ["ours=1"]).flags if ".image." not in flag]
+    assert (values("metallb"), values("metallb-native")) == ([], ["--set=frrk8s.enabled=false"])
+    assert "frr-k8s" in set(clients_products.modules(["metallb"])) - set(clients_products.modules(["metallb-native"]))
+
+
+def test_prebuilt_kubernetes_is_not_compiled(bench, monkeypatch):
+    from clients_products import modules
+    monkeypatch.delenv("PREBUILT_ONLY", raising=False)
+    monkeypatch.setenv("KUBERNETES", "prebuilt")
+    assert "kube" not in modules(["steellb"])
+    monkeypatch.delenv("KUBERNETES")
+    assert "kube" in modules(["steellb"])
+
+
+def test_memory_table_sums_the_programs_of_a_node(bench):
+    from clients_results import EACH_NODE, ONCE, Footprint, memory
+    footprints = [Footprint("metallb", EACH_NODE, {"bgpd": 5, "speaker": 30}), Footprint("metallb", ONCE, {"controller": 20}),
+                  Footprint("metallb", EACH_NODE, {"bgpd": 1, "speaker": 32})]
+    assert memory(footprints).splitlines()[2:] == ["| MetalLB, frr-k8s | on each node | 33.0 to 35.0 MiB | speaker 30.0, bgpd 5.0 |",
+                                                   "| MetalLB, frr-k8s | once in the cluster | 20.0 to 20.0 MiB | controller 20.0 |"]
+    assert memory([]) == ""
