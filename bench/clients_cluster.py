@@ -20,6 +20,7 @@ POLICIES = ("Cluster", "Local")
 LABELS = {"app": "echo", "Cluster": "yes", "Local": "yes"}  # a Service selects the label of its traffic policy
 PRE_STOP_S = 5
 PROXY_S = 1.5  # kube-proxy writes its rules at most once a second
+RELOAD_S = 12  # MetalLB's speaker and frr-k8s each delay a change by 3 s, and FRR then takes seconds to reload
 STARTED_S = 6  # new speakers repeat their gratuitous ARP for 5 s
 
 
@@ -184,6 +185,9 @@ class Cluster:
             self.add_pod("echo-" + node, node, LABELS, self.container)
         self._until_pods(len(self.nodes))
         self.until_announced()
+        if self.installed == "metallb":  # a withdrawal that the previous event has caused must not count for the next one
+            time.sleep(RELOAD_S)
+            self.until_announced()
 
     def until_announced(self) -> None:
         network = self.network
