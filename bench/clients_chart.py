@@ -11,9 +11,9 @@ import json
 import pathlib
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-PANELS = {"rolling restart of the speakers": "The speakers are replaced, as in an upgrade",
+PANELS = {"rolling restart of the speakers": "The speakers restart, one at a time",
           "a node dies with one of the Pods": "The announcing node dies, with one of three Pods"}
-PRODUCTS = {"metallb": ("MetalLB", "#d95f02"), "steellb": ("SteelLB", "#1f5fa8")}
+PRODUCTS = {"metallb": ("MetalLB with frr-k8s", "#d95f02"), "steellb": ("SteelLB", "#1f5fa8")}
 
 
 def timelines(raw: pathlib.Path, event: str, product: str) -> list[list[int]]:
