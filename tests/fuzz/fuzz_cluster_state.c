@@ -99,7 +99,10 @@ static void show_page(const struct web_source *s, struct web_told *told, struct 
     for (size_t i = 0; s->in.plan != NULL && i < s->in.plan->count; i++) {
         json_t *document = web_service(s, web_key(s->in.plan, i, a));
 
-        require_document("a Service", document);
+        /* No key leads to a namespace with a slash, which an API server would reject. */
+        if (document != NULL ||
+            strchr(s->in.plan->allocations[i].service->meta.namespace, '/') == NULL)
+            require_document("a Service", document);
     }
 }
 
