@@ -419,16 +419,18 @@ static const struct problem *why_silent(const struct plan *p, const char *node, 
 static void note_nodes(struct plan_steps *h, const struct plan *p, const struct comparison *c)
 {
     struct evidence *e = &h->evidence;
-    const struct problem *outdated = first_trouble(p, c->reported, h->arena);
+    const struct problem *outdated = first_trouble(p, c->reported, h->arena), *previous;
 
     if (e->lost == NULL && e->no_endpoints == NULL)
         e->lost = first_trouble(p, c->lost, h->arena);
     if (e->why_silent == NULL && c->reported.count == 0 && c->expected.count > 0)
         e->why_silent = why_silent(p, c->expected.items[0], h->arena);
-    /* The successor need not be at fault, because the previous node may be back already. */
-    if (e->why_silent != NULL && e->why_silent->code == PROBLEM_SPEAKER_SILENT && e->lost != NULL &&
-        e->lost->code != PROBLEM_NODE_DOWN)
-        e->why_silent = problem_with(e->lost, e->why_silent->text, h->arena);
+    /* The successor need not be at fault, because the previous node may be back already. The status
+     * of that node may be gone, so any lost node counts. */
+    previous = e->lost != NULL ? e->lost : first_trouble(p, p->reports.lost, h->arena);
+    if (e->why_silent != NULL && e->why_silent->code == PROBLEM_SPEAKER_SILENT &&
+        previous != NULL && previous->code != PROBLEM_NODE_DOWN)
+        e->why_silent = problem_with(previous, e->why_silent->text, h->arena);
     if (outdated == NULL)
         return;
     e->doubt = e->shared = plan_step_problem(h, "now", MARK_ATTENTION, outdated);
