@@ -582,6 +582,14 @@ def test_a_speaker_that_gets_no_gossip_is_not_down(cluster):
         assert f"the speaker on {cluster.third} reports that it gets no gossip packets" in status.json["problems"][0]
 
 
+def test_a_lost_speaker_without_a_report_may_be_behind_a_firewall(cluster):
+    cluster.api.delete("configurationstates", f"speaker-{cluster.third}", NAMESPACE)
+    for name in (cluster.prober, cluster.owner):
+        cluster.report(name, misses=[cluster.third])
+    first = cluster.ask("status", "-o", "json").json["problems"][0]
+    assert f"have lost {cluster.third}" in first and "7946" in first
+
+
 def test_one_cause_is_reported_once(cluster):
     cluster.service("wiki", "192.0.2.241")
     cluster.api.objects = {key: o for key, o in cluster.api.objects.items() if key[0] not in ("l2advertisements", "servicel2statuses")}

@@ -319,11 +319,14 @@ const struct problem *node_reports_trouble(const struct node_reports *r, const c
                                    : PROBLEM(a, NODE_WITHOUT_API, node);
     if (pod != NULL && node_reports_is_stopped(r, node))
         return PROBLEM(a, SPEAKER_NOT_READY, node, pod->meta.namespace, pod->meta.name);
-    /* A single witness cannot tell which end is at fault. */
-    return lost ? PROBLEM(a, NODE_LOST, node,
-                          votes_on(r, node).miss == 1 ? ", or the only other speaker cannot hear it"
-                                                      : "")
-                : NULL;
+    if (!lost)
+        return NULL;
+    /* A single witness cannot tell which end is at fault, and MetalLB reports no blocked port. */
+    return PROBLEM(a, NODE_LOST, node,
+                   votes_on(r, node).miss == 1 ? ", or the only other speaker cannot hear it" : "",
+                   node_reports_of(r, node) == NULL
+                       ? ". Otherwise, check that its gossip port (7946 by default) is open"
+                       : "");
 }
 
 /* Adds the keys, sorted. */
