@@ -145,7 +145,7 @@ def main() -> int:
     ap.add_argument("--image", type=pathlib.Path, help="an archive from `make image`; the program of --steellb replaces its own")
     options = ap.parse_args()
     os.environ.update(STEELLB=options.steellb, OPTIMIZED_PEERS="")
-    modules = ["kube", *clients_products.modules(options.products)]  # the node with systemd has no prebuilt kubelet
+    modules = clients_products.modules(options.products)
     if reason := runtime.missing() or netns.missing(("systemd-nspawn", "mmdebstrap", "arping")) or runtime.fetch(modules):
         print(f"skipped: {reason}")
         return common.SKIPPED

@@ -20,7 +20,7 @@ import subprocess
 from lab import cgroups, images, kubelets, netns
 from lab.kubelets import ADDRESSES, PLANE, PODS, is_ready
 from lab.netns import until
-from lab.programs import PATIENCE, folder_of
+from lab.programs import PATIENCE, folder_of, is_prebuilt, kube_command
 
 HERE = pathlib.Path(__file__).resolve().parent
 NODE = kubelets.NODES[0]
@@ -56,7 +56,7 @@ MARK = "etc/steellb-test-node"
 
 def debian_root():
     """Made once, beside the programs of Kubernetes."""
-    root = folder_of("kube").parent / "systemd-node"
+    root = folder_of("kube-1.34" if is_prebuilt() else "kube").parent / "systemd-node"
     if not (root / MARK).exists():
         shutil.rmtree(root, ignore_errors=True)
         subprocess.run(["unshare", "--mount", "--pid", "--fork", "--mount-proc", "mmdebstrap", "--quiet", "--variant=apt",
@@ -83,6 +83,16 @@ class SystemdLab(kubelets.Lab):
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(text)
 
+    def _kube(self):
+        """Returns a program that runs the component which its first argument names. The prebuilt components are separate files."""
+        if not is_prebuilt():
+            return folder_of("kube") / "kube"
+        for name in "kubelet", "kube-proxy":
+            shutil.copy(kube_command(name)[0], self.home)
+        (self.home / "kube").write_text('#!/usr/bin/sh\nname=$1\nshift\nexec "/node/$name" "$@"\n')
+        (self.home / "kube").chmod(0o755)
+        return self.home / "kube"
+
     def _route_to_pods(self, name):
         if name != NODE:
             super()._route_to_pods(name)
@@ -96,6 +106,7 @@ class SystemdLab(kubelets.Lab):
         kubelets.configure_containerd(self.home, self.runtime)
         for folder in "work", "root", "containerd", "log/journal", "manifests":
             (self.home / folder).mkdir(parents=True)
+        self.kube = self._kube()
         images.pack(self.folder / "images" / "host.tar", images.name_of("host"), {"pause": self.folder / "images" / "pause"},
                     env={"PATH": "/usr/sbin:/usr/bin"}, links={name: "usr/" + name for name in ("lib", "lib64")})
         self.plane.authority.client("kubelet-" + NODE, "system:node:" + NODE, "system:nodes")
@@ -151,7 +162,7 @@ class SystemdLab(kubelets.Lab):
                 dev-hugepages.mount sys-fs-fuse-connections.mount
             exec "$@" """
         binds = {self.home: "/node", self.home / "log": "/var/log"}
-        read_only = {folder_of("kube") / "kube": "/kube", self.folder / "images": "/images", self.runtime / "usr/lib/cni": "/opt/cni",
+        read_only = {self.kube: "/kube", self.folder / "images": "/images", self.runtime / "usr/lib/cni": "/opt/cni",
                      HERE / "systemd-node-init": "/node-init"}
         self.nodes[NODE] = self.plane.run("node-" + NODE, [
             "unshare", "--mount", "sh", "-c", script, "sh", "systemd-nspawn", "--directory=root", "--machine=" + net._name(NODE),
