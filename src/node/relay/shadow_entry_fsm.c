@@ -7,9 +7,6 @@
 /* How long to wait for a reply. After that, the lookup is too old for a release. */
 #define REPLY_NS NS_PER_SEC
 #define RETRY_NS (500 * NS_PER_MS)
-/* How long the record of a closed liberal entry stays, so that a later lookup can delete the entry
- * once it has been silent. */
-#define LINGER_NS (5 * NS_PER_SEC)
 /* Reports of a SYN within this time are the same SYN. The kernel only gives its age, a little
  * late. */
 #define SAME_SYN_NS (100 * NS_PER_MS)
@@ -273,15 +270,6 @@ struct mono shadow_entry_tick(struct shadow_entry *e, struct mono now)
     return t->lengths[SENT] + t->lengths[FAILED] > 0 ? e->repeat_at : (struct mono){0};
 }
 
-/* Returns the `pause_ns` of shadow_next_in_pass. It is short while there is a liberal entry,
- * because one that has closed would capture the client's next connection until its lookup. */
-static int64_t pause_ns(const struct shadow_entry *e, struct mono now)
-{
-    const int64_t quick_ns = shadow_quick_pause_ns(&e->table);
-
-    return mono_before(now, e->quick_until) && quick_ns < SHADOW_PASS_NS ? quick_ns : 0;
-}
-
 /* Returns the next record to look up, or NULL. Old connections get only half of the window, so that
  * a peer that does not answer cannot hold up new ones. */
 static struct shadow *next_to_look_up(struct shadow_entry *e, struct mono now)
@@ -293,8 +281,7 @@ static struct shadow *next_to_look_up(struct shadow_entry *e, struct mono now)
         return shadow_first(t, NEW);
     if (under_way >= WINDOW / 2)
         return NULL;
-    return t->lengths[OLD] > 0 ? shadow_first(t, OLD)
-                               : shadow_next_in_pass(t, now, pause_ns(e, now));
+    return t->lengths[OLD] > 0 ? shadow_first(t, OLD) : shadow_next_in_pass(t, now, 0);
 }
 
 void shadow_entry_next(struct shadow_entry *e, struct mono now, struct shadow_work *ret)
@@ -314,9 +301,6 @@ void shadow_entry_next(struct shadow_entry *e, struct mono now, struct shadow_wo
             shadow_move(&e->table, s, SHADOW_RESTING);
             continue;
         }
-        s->is_liberal |= s->state == CLAIMING && !f.is_unused;
-        if (s->is_liberal)
-            e->quick_until = mono_add(now, SHADOW_PASS_NS);
         shadow_move(&e->table, s, LOOKING);
         w->step = steps[s->state];
         w->deadline = mono_earlier(w->deadline, mono_add(s->asked_at, REPLY_NS));
@@ -360,18 +344,6 @@ static void on_lookup(struct shadow_entry *e, struct mono now, struct shadow *s,
     send_command(e, s);
 }
 
-/* Whether the record stays for another lookup, although its liberal entry has closed. The time
- * counts from the first lookup that has found it closed. */
-static bool lingers(struct shadow *s, const struct handoff_flow *f, struct mono now)
-{
-    const bool was_closed = s->is_closed;
-
-    s->is_closed = f->result == HANDOFF_UNTRACKED && f->fins != FINS_OF_BOTH && s->is_liberal;
-    if (s->is_closed && !was_closed)
-        s->asked_at = now;
-    return s->is_closed && mono_sub(now, s->asked_at) < LINGER_NS;
-}
-
 void shadow_entry_on_kernel(struct shadow_entry *e, struct mono now, const struct shadow_work *w)
 {
     for (const struct handoff_flow *f = w->flows; f < w->flows + w->count; f++) {
@@ -383,9 +355,7 @@ void shadow_entry_on_kernel(struct shadow_entry *e, struct mono now, const struc
             continue;
         if (f->result == HANDOFF_UNTRACKED && f->fins == FINS_OF_BOTH)
             note_end(e, s);
-        if (lingers(s, f, now))
-            shadow_move(&e->table, s, SHADOW_RESTING);
-        else if (f->result == (s->state == RELEASING ? HANDOFF_OK : HANDOFF_UNTRACKED))
+        if (f->result == (s->state == RELEASING ? HANDOFF_OK : HANDOFF_UNTRACKED))
             shadow_drop(&e->table, s);
         else if (s->state == RELEASING)
             advance(e, now, s, *f, HANDOFF_NO_ANSWER);

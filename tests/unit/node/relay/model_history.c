@@ -47,21 +47,10 @@ static bool is_adopted(void)
            world.clients[CLIENT].state == OPEN;
 }
 
-/* The connection has not closed yet, so it may still count as protected. */
-static bool awaits_last_ack(const struct model_entry *e)
-{
-    for (const struct model_socket *k = world.pod; k < world.pod + POD_SOCKETS; k++) {
-        if (e != NULL && e->state == TCP_CONNTRACK_LAST_ACK && k->connection == e->connection &&
-            k->state == OPEN && k->has_sent_fin && k->has_received_fin)
-            return true;
-    }
-    return false;
-}
-
 static bool has_remains(void)
 {
     for (int n = 0; n < NODES; n++) {
-        if (is_open(entry_at(n)) || count_protected(n) > (awaits_last_ack(entry_at(n)) ? 1 : 0))
+        if (is_open(entry_at(n)) || count_protected(n) > 0)
             return true;
     }
     return false;
@@ -160,8 +149,6 @@ struct outcome history_play(const struct history *h, enum model_product product,
     o.failures = finish(has_lost_state);
     o.excused = exceptions() | (o.is_handed_off ? STAYS_ADOPTED | LEAVES_REMAINS : 0);
     o.has_lost_reset = world.has_lost_reset;
-    o.has_broken_path = world.has_broken_path;
-    o.last_entry = world.last_entry;
     if (world.spins)
         o.failures |= SPINS;
     if (world.has_leak)
@@ -179,17 +166,8 @@ struct outcome history_judge(const struct history *h, bool traces)
     unsigned unavoidable = o.failures & (LEAKS | BREAKS | LEAVES_REMAINS);
 
     for (int p = WITHOUT_PROTECTION; p <= WITHOUT_FORWARDING && unavoidable != 0; p++) {
-        const struct outcome control = history_play(h, (enum model_product)p, false);
-        unsigned failures = control.failures;
+        const unsigned failures = history_play(h, (enum model_product)p, false).failures;
 
-        /* Without forwarding, a move delays the close, so the next connection may open on the near
-         * side of a broken path. That says nothing about one that has opened on the far side. */
-        if (p == WITHOUT_FORWARDING && o.has_broken_path && o.last_entry == HOME &&
-            control.last_entry != HOME)
-            failures |= BREAKS;
-        /* Forwarding hides a move, so conntrack may do what it would do without that move. */
-        if (p == WITHOUT_FORWARDING && (unavoidable & ~failures & ~BREAKS) != 0)
-            failures |= history_play(h, WITHOUT_MOVES, false).failures & (LEAKS | LEAVES_REMAINS);
         unavoidable &= failures | ((failures & BREAKS) != 0 ? LEAVES_REMAINS : 0);
     }
     o.failures &= ~unavoidable;

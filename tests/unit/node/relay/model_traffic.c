@@ -281,8 +281,6 @@ static void open_socket(int client)
         (struct model_socket){CONNECTING,
                               {CLIENT_END(client), SERVICE_END},
                               .connection = client == STRANGER ? OF_STRANGER : ++world.connections};
-    if (client == CLIENT)
-        world.last_entry = world.gate;
     send_state(&world.clients[client], false);
 }
 
@@ -393,5 +391,5 @@ bool traffic_is_pending(void)
 {
     const struct model_socket *k = &world.clients[CLIENT], *pod = traffic_pod_socket(CLIENT);
 
-    return waits(k) || (k->state == OPEN && (pod == NULL || waits(pod)));
+    return waits(k) || (k->state == OPEN && (pod == NULL || k->received < pod->sent));
 }

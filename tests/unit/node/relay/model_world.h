@@ -24,8 +24,7 @@ enum { POD_SOCKETS = 12 };
 #define SERVICE_END ((struct model_end){0xc61200c8u, 80})
 #define POD_IP 0xc6336402u
 
-/* The last one has no forwarding either, and its traffic stays on ENTRY. */
-enum model_product { WITH_DEFAULTS, WITHOUT_PROTECTION, WITHOUT_FORWARDING, WITHOUT_MOVES };
+enum model_product { WITH_DEFAULTS, WITHOUT_PROTECTION, WITHOUT_FORWARDING };
 enum model_speaker { RUNS, HAS_LEFT, IS_KILLED };
 
 struct model_socket {
@@ -74,7 +73,6 @@ extern struct model_world {
     uint32_t pod_port;     /* the Pod's successor has another one */
     uint32_t source_ports; /* that masquerading has used */
     unsigned connections;
-    int last_entry;  /* the node that has received the first SYN of the client's last connection */
     bool reconnects; /* as soon as the connection has finished */
     bool has_reset, has_leak;
     bool has_lost_reset;

@@ -78,120 +78,6 @@ static void only_protection_survives_a_power_loss(void **state)
     assert_int_equal(history_play(&situations[1], WITHOUT_FORWARDING, false).failures, 0);
 }
 
-static unsigned failures_of(struct history h, enum model_product product)
-{
-    return history_play(&h, product, false).failures;
-}
-
-static void an_early_sweep_gives_no_source_port_to_a_stranger(void **state)
-{
-    const struct history paused = {
-        7, {HOME_PAUSES, DATA, RESET, TO_THIRD, TO_ENTRY, WAIT, NEW_CLIENT}};
-    const struct history cut = {6, {HOME_IS_CUT_OFF, TO_THIRD, TO_ENTRY, RESET, WAIT, NEW_CLIENT}};
-
-    (void)state;
-    assert_int_equal(failures_of(paused, WITHOUT_MOVES) & LEAKS, 0);
-    assert_int_equal(failures_of(paused, WITH_DEFAULTS) & LEAKS, 0);
-    assert_int_equal(failures_of(cut, WITH_DEFAULTS) & LEAKS, 0);
-}
-
-static void an_adopted_entry_ends_although_a_syn_has_replaced_its_bypass(void **state)
-{
-    const struct history same = {7,
-                                 {WAIT, ENTRY_PAUSES, ENTRY_RETURNS, TO_ENTRY, DATA, RESET, REUSE}};
-    const struct history other = {
-        7, {WAIT, ENTRY_PAUSES, ENTRY_RETURNS, TO_ENTRY, RESET, REUSE, NEW_CLIENT}};
-
-    (void)state;
-    assert_int_equal(failures_of(same, WITH_DEFAULTS), 0);
-    assert_int_equal(failures_of(other, WITH_DEFAULTS), 0);
-}
-
-static void a_half_closed_connection_survives_a_stranger_after_a_reboot(void **state)
-{
-    const struct history h = {
-        7, {WAIT, POWER_LOSS, ENTRY_RETURNS, POD_FIN, TO_ENTRY, NEW_CLIENT, WAIT}};
-
-    (void)state;
-    assert_int_equal(failures_of(h, WITH_DEFAULTS), 0);
-}
-
-static void a_returned_entry_captures_nothing_some_seconds_after_its_close(void **state)
-{
-    const struct history reset = {
-        10, {WAIT, ENTRY_PAUSES, DATA, ENTRY_RETURNS, WAIT, TO_ENTRY, RESET, WAIT, TO_HOME, REUSE}};
-    const struct history closed = {
-        9, {WAIT, ENTRY_PAUSES, ENTRY_RETURNS, CLIENT_FIN, WAIT, POD_FIN, WAIT, TO_HOME, REUSE}};
-
-    (void)state;
-    assert_int_equal(failures_of(reset, WITH_DEFAULTS), 0);
-    assert_int_equal(failures_of(closed, WITH_DEFAULTS), 0);
-}
-
-static void a_returned_entry_passes_a_retransmitted_fin(void **state)
-{
-    const struct history h = {10,
-                              {WAIT, ENTRY_PAUSES, DATA, ENTRY_RETURNS, WAIT, HOME_PAUSES,
-                               CLIENT_FIN, HOME_RETURNS, POD_FIN, HOME_RESTARTS}};
-
-    (void)state;
-    assert_int_equal(failures_of(h, WITH_DEFAULTS), 0);
-}
-
-static void an_adopted_entry_captures_nothing_some_seconds_after_its_reset(void **state)
-{
-    const struct history h = {7, {WAIT, POWER_LOSS, TO_HOME, RESET, WAIT, TO_THIRD, REUSE}};
-
-    (void)state;
-    assert_int_equal(failures_of(h, WITH_DEFAULTS), 0);
-}
-
-static void a_restarted_speaker_renews_as_often_as_its_predecessor(void **state)
-{
-    const struct history h = {9,
-                              {WAIT, ENTRY_PAUSES, DATA, ENTRY_RETURNS, TO_ENTRY, HOME_RESTARTS,
-                               REUSE, RESET, ENTRY_RESTARTS}};
-
-    (void)state;
-    assert_int_equal(failures_of(h, WITH_DEFAULTS), 0);
-}
-
-static void a_control_must_have_the_same_connection(void **state)
-{
-    const struct history late = {5, {POD_FIN, TO_HOME, REUSE, TO_ENTRY, TESTS_FAIL}};
-    const struct history same = {6, {POD_FIN, CLIENT_FIN, TO_HOME, REUSE, TO_ENTRY, TESTS_FAIL}};
-
-    (void)state;
-    assert_int_equal(failures_of(late, WITHOUT_PROTECTION), BREAKS);
-    assert_int_equal(history_play(&late, WITHOUT_FORWARDING, false).last_entry, ENTRY);
-    assert_int_equal(failures_of(same, WITHOUT_FORWARDING), BREAKS);
-    assert_int_equal(history_judge(&late, false).failures, 0);
-}
-
-static void conntrack_alone_ignores_a_reset_after_a_lost_segment(void **state)
-{
-    const struct history h = {5, {ENTRY_PAUSES, CLIENT_FIN, POD_FIN, ENTRY_RETURNS, RESET}};
-
-    (void)state;
-    assert_int_equal(failures_of(h, WITHOUT_MOVES), LEAVES_REMAINS);
-    assert_int_equal(history_judge(&h, false).failures, 0);
-    assert_int_equal(failures_of((struct history){2, {TO_THIRD, RESET}}, WITHOUT_MOVES), 0);
-}
-
-static void masquerading_alone_reuses_the_port_of_a_pod_that_has_missed_the_end(void **state)
-{
-    static const struct history all[] = {
-        {7, {TO_THIRD, HOME_IS_CUT_OFF, RESET, WAIT, WAIT, TO_ENTRY, NEW_CLIENT}},
-        {5, {HOME_PAUSES, POWER_LOSS, ENTRY_RETURNS, TO_ENTRY, NEW_CLIENT}},
-    };
-
-    (void)state;
-    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
-        assert_int_equal(failures_of(all[i], WITHOUT_MOVES) & LEAKS, LEAKS);
-        assert_int_equal(history_judge(&all[i], false).failures, 0);
-    }
-}
-
 /* The exceptions would excuse these histories. */
 static void a_successor_survives_the_return_of_the_traffic(void **state)
 {
@@ -251,16 +137,6 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_protection_survives_a_power_loss),
-        cmocka_unit_test(an_early_sweep_gives_no_source_port_to_a_stranger),
-        cmocka_unit_test(an_adopted_entry_ends_although_a_syn_has_replaced_its_bypass),
-        cmocka_unit_test(a_half_closed_connection_survives_a_stranger_after_a_reboot),
-        cmocka_unit_test(a_returned_entry_captures_nothing_some_seconds_after_its_close),
-        cmocka_unit_test(a_returned_entry_passes_a_retransmitted_fin),
-        cmocka_unit_test(an_adopted_entry_captures_nothing_some_seconds_after_its_reset),
-        cmocka_unit_test(a_restarted_speaker_renews_as_often_as_its_predecessor),
-        cmocka_unit_test(a_control_must_have_the_same_connection),
-        cmocka_unit_test(conntrack_alone_ignores_a_reset_after_a_lost_segment),
-        cmocka_unit_test(masquerading_alone_reuses_the_port_of_a_pod_that_has_missed_the_end),
         cmocka_unit_test(a_successor_survives_the_return_of_the_traffic),
         cmocka_unit_test(a_reset_during_a_pause_of_the_pods_node_ends_the_shadow),
         cmocka_unit_test(the_rules_hold_in_every_order),
