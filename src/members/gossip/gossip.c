@@ -483,7 +483,8 @@ static void tell_missed(const struct gossip_session *s)
         s->options.missed(s->options.arg);
 }
 
-/* Callbacks may call the session, which invalidates `a`: so they are called last. */
+/* Callbacks may call the session, which invalidates `a`: so they are called last.
+ * long: it is a flat switch with one case for each kind of action. */
 static void session_perform(struct gossip_session *s, const struct gossip_action *a)
 {
     switch (a->kind) {
