@@ -391,5 +391,5 @@ bool traffic_is_pending(void)
 {
     const struct model_socket *k = &world.clients[CLIENT], *pod = traffic_pod_socket(CLIENT);
 
-    return waits(k) || (k->state == OPEN && (pod == NULL || k->received < pod->sent));
+    return waits(k) || (k->state == OPEN && (pod == NULL || waits(pod)));
 }
