@@ -149,6 +149,8 @@ struct outcome history_play(const struct history *h, enum model_product product,
     o.failures = finish(has_lost_state);
     o.excused = exceptions() | (o.is_handed_off ? STAYS_ADOPTED | LEAVES_REMAINS : 0);
     o.has_lost_reset = world.has_lost_reset;
+    o.has_broken_path = world.has_broken_path;
+    o.last_entry = world.last_entry;
     if (world.spins)
         o.failures |= SPINS;
     if (world.has_leak)
@@ -166,8 +168,14 @@ struct outcome history_judge(const struct history *h, bool traces)
     unsigned unavoidable = o.failures & (LEAKS | BREAKS | LEAVES_REMAINS);
 
     for (int p = WITHOUT_PROTECTION; p <= WITHOUT_FORWARDING && unavoidable != 0; p++) {
-        const unsigned failures = history_play(h, (enum model_product)p, false).failures;
+        const struct outcome control = history_play(h, (enum model_product)p, false);
+        unsigned failures = control.failures;
 
+        /* Without forwarding, a move delays the close, so the next connection may open on the near
+         * side of a broken path. That says nothing about one that has opened on the far side. */
+        if (p == WITHOUT_FORWARDING && o.has_broken_path && o.last_entry == HOME &&
+            control.last_entry != HOME)
+            failures |= BREAKS;
         unavoidable &= failures | ((failures & BREAKS) != 0 ? LEAVES_REMAINS : 0);
     }
     o.failures &= ~unavoidable;

@@ -281,6 +281,8 @@ static void open_socket(int client)
         (struct model_socket){CONNECTING,
                               {CLIENT_END(client), SERVICE_END},
                               .connection = client == STRANGER ? OF_STRANGER : ++world.connections};
+    if (client == CLIENT)
+        world.last_entry = world.gate;
     send_state(&world.clients[client], false);
 }
 

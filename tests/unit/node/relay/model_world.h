@@ -73,6 +73,7 @@ extern struct model_world {
     uint32_t pod_port;     /* the Pod's successor has another one */
     uint32_t source_ports; /* that masquerading has used */
     unsigned connections;
+    int last_entry;  /* the node that has received the first SYN of the client's last connection */
     bool reconnects; /* as soon as the connection has finished */
     bool has_reset, has_leak;
     bool has_lost_reset;

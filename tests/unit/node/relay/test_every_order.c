@@ -78,6 +78,23 @@ static void only_protection_survives_a_power_loss(void **state)
     assert_int_equal(history_play(&situations[1], WITHOUT_FORWARDING, false).failures, 0);
 }
 
+static unsigned failures_of(struct history h, enum model_product product)
+{
+    return history_play(&h, product, false).failures;
+}
+
+static void a_control_must_have_the_same_connection(void **state)
+{
+    const struct history late = {5, {POD_FIN, TO_HOME, REUSE, TO_ENTRY, TESTS_FAIL}};
+    const struct history same = {6, {POD_FIN, CLIENT_FIN, TO_HOME, REUSE, TO_ENTRY, TESTS_FAIL}};
+
+    (void)state;
+    assert_int_equal(failures_of(late, WITHOUT_PROTECTION), BREAKS);
+    assert_int_equal(history_play(&late, WITHOUT_FORWARDING, false).last_entry, ENTRY);
+    assert_int_equal(failures_of(same, WITHOUT_FORWARDING), BREAKS);
+    assert_int_equal(history_judge(&late, false).failures, 0);
+}
+
 /* The exceptions would excuse these histories. */
 static void a_successor_survives_the_return_of_the_traffic(void **state)
 {
@@ -137,6 +154,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_protection_survives_a_power_loss),
+        cmocka_unit_test(a_control_must_have_the_same_connection),
         cmocka_unit_test(a_successor_survives_the_return_of_the_traffic),
         cmocka_unit_test(a_reset_during_a_pause_of_the_pods_node_ends_the_shadow),
         cmocka_unit_test(the_rules_hold_in_every_order),
