@@ -540,6 +540,8 @@ void speakers_move_traffic(int to)
 {
     const struct ip service = ip_v4(SERVICE_END.ip);
 
+    if (world.product == WITHOUT_MOVES)
+        return;
     host.self = world.gate;
     relay_on_withdrawn(world.nodes[world.gate].relay, &service, 1);
     world.gate = to;
@@ -577,7 +579,7 @@ void speaker_start(int n)
     }
     speakers_notice();
     host.self = n;
-    if (world.product == WITHOUT_FORWARDING)
+    if (world.product >= WITHOUT_FORWARDING)
         return;
     world.nodes[n].relay =
         relay_new(&(struct relay_options){.node = names[n],

@@ -24,7 +24,8 @@ enum { POD_SOCKETS = 12 };
 #define SERVICE_END ((struct model_end){0xc61200c8u, 80})
 #define POD_IP 0xc6336402u
 
-enum model_product { WITH_DEFAULTS, WITHOUT_PROTECTION, WITHOUT_FORWARDING };
+/* The last one has no forwarding either, and its traffic stays on ENTRY. */
+enum model_product { WITH_DEFAULTS, WITHOUT_PROTECTION, WITHOUT_FORWARDING, WITHOUT_MOVES };
 enum model_speaker { RUNS, HAS_LEFT, IS_KILLED };
 
 struct model_socket {

@@ -95,6 +95,16 @@ static void a_control_must_have_the_same_connection(void **state)
     assert_int_equal(history_judge(&late, false).failures, 0);
 }
 
+static void conntrack_alone_ignores_a_reset_after_a_lost_segment(void **state)
+{
+    const struct history h = {5, {ENTRY_PAUSES, CLIENT_FIN, POD_FIN, ENTRY_RETURNS, RESET}};
+
+    (void)state;
+    assert_int_equal(failures_of(h, WITHOUT_MOVES), LEAVES_REMAINS);
+    assert_int_equal(history_judge(&h, false).failures, 0);
+    assert_int_equal(failures_of((struct history){2, {TO_THIRD, RESET}}, WITHOUT_MOVES), 0);
+}
+
 /* The exceptions would excuse these histories. */
 static void a_successor_survives_the_return_of_the_traffic(void **state)
 {
@@ -155,6 +165,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_protection_survives_a_power_loss),
         cmocka_unit_test(a_control_must_have_the_same_connection),
+        cmocka_unit_test(conntrack_alone_ignores_a_reset_after_a_lost_segment),
         cmocka_unit_test(a_successor_survives_the_return_of_the_traffic),
         cmocka_unit_test(a_reset_during_a_pause_of_the_pods_node_ends_the_shadow),
         cmocka_unit_test(the_rules_hold_in_every_order),
