@@ -121,13 +121,24 @@ struct closed_sweep {
     void *arg;
 };
 
+/* The Pod may have missed the reset and go on sending, so no other client may get the source port
+ * early. Only a liberal entry does too much harm to stay. */
+static bool reserves_port(const struct closed_sweep *s, const struct nlmsghdr *entry)
+{
+    struct tcp_entry e;
+
+    return !s->is_liberal && tcp_entry_decode(&e, netlink_payload(entry, 0)) && !e.is_liberal &&
+           !ip_eq(e.from.ip, e.new_from.ip);
+}
+
 /* Without labels, a half-closed connection can look closed (tcp_state_read). */
 static bool has_ended(void *arg, const struct nlmsghdr *entry)
 {
     const struct closed_sweep *s = arg;
     struct flow f;
 
-    return flow_decode(&f, netlink_payload(entry, 0)) && (f.is_time_wait || f.is_reset) &&
+    return flow_decode(&f, netlink_payload(entry, 0)) &&
+           (f.is_time_wait || (f.is_reset && !reserves_port(s, entry))) &&
            (uint64_t)f.expires_s + CONNTRACK_SILENT_S <= (f.is_reset ? s->close_s : s->time_wait_s);
 }
 
@@ -173,8 +184,9 @@ static void sweep_entry(void *arg, const struct nlmsghdr *entry)
     if (!flow_decode(&f, netlink_payload(entry, 0)) ||
         bsearch(&f.path.ip, s->ips, s->count, sizeof(*s->ips), ip_cmp_ptr) == NULL)
         return;
+    /* With both FINs, the last one may still be under way. */
     if ((f.is_time_wait || f.is_reset) && tcp_entry_decode(&e, netlink_payload(entry, 0)) &&
-        e.fins != FINS_OF_BOTH && !has_ended(s, entry)) /* else its last FIN may be under way */
+        (f.is_reset || (e.fins != FINS_OF_BOTH && !has_ended(s, entry))))
         tcp_entry_disarm(s->changer, &e);
     if (has_ended(s, entry) && (s->is_liberal || e.is_liberal))
         (void)conntrack_delete_if(s->changer, entry, has_ended, s);

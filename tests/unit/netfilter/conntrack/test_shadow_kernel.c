@@ -717,6 +717,31 @@ static void a_sweep_makes_a_closed_entry_strict_unless_its_last_fin_may_be_under
     }
 }
 
+static void a_sweep_leaves_a_reset_entry_its_source_port(void **state)
+{
+    for (int is_liberal = 0; is_liberal < 2; is_liberal++) {
+        lab_begin(state);
+        lab_open_at_entry();
+        assert_int_equal(lab_step(SHADOW_LOOK_UP), HANDOFF_UNCONFIRMED);
+        assert_int_equal(lab_step(is_liberal ? SHADOW_LOOSEN : SHADOW_LOOK_UP), HANDOFF_OK);
+        assert_true(lab_passes(lab.client, lab.service, RST));
+        lab_set_timeout(lab.client, lab.service, 6);
+        assert_true(conntrack_delete_closed(&lab.service.ip, 1, spare, NULL) >= 0);
+        assert_in_range(lab_entry(lab.client, lab.service).expires_s, 2, 6);
+        assert_false(lab_entry(lab.client, lab.service).is_liberal);
+    }
+}
+
+static void a_sweep_removes_a_reset_entry_that_is_not_masqueraded(void **state)
+{
+    lab_begin(state);
+    lab_open(lab.client, lab.service, lab.client, lab.pod);
+    assert_true(lab_passes(lab.client, lab.service, RST));
+    lab_set_timeout(lab.client, lab.service, 6);
+    assert_true(conntrack_delete_closed(&lab.service.ip, 1, spare, NULL) >= 0);
+    assert_in_range(lab_entry(lab.client, lab.service).expires_s, 0, 1);
+}
+
 static void a_connection_is_open_until_its_last_ack(void **state)
 {
     lab_begin(state);
@@ -778,6 +803,8 @@ int main(void)
         TEST(a_half_closed_entry_stays_if_the_client_has_left_the_bypass),
         TEST(an_entry_that_closes_as_it_retires_becomes_strict),
         TEST(a_sweep_makes_a_closed_entry_strict_unless_its_last_fin_may_be_under_way),
+        TEST(a_sweep_leaves_a_reset_entry_its_source_port),
+        TEST(a_sweep_removes_a_reset_entry_that_is_not_masqueraded),
         TEST(a_connection_is_open_until_its_last_ack),
     };
 

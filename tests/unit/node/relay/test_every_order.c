@@ -83,6 +83,17 @@ static unsigned failures_of(struct history h, enum model_product product)
     return history_play(&h, product, false).failures;
 }
 
+static void an_early_sweep_gives_no_source_port_to_a_stranger(void **state)
+{
+    const struct history paused = {
+        7, {HOME_PAUSES, DATA, RESET, TO_THIRD, TO_ENTRY, WAIT, NEW_CLIENT}};
+    const struct history cut = {6, {HOME_IS_CUT_OFF, TO_THIRD, TO_ENTRY, RESET, WAIT, NEW_CLIENT}};
+
+    (void)state;
+    assert_int_equal(failures_of(paused, WITH_DEFAULTS) & LEAKS, 0);
+    assert_int_equal(failures_of(cut, WITH_DEFAULTS) & LEAKS, 0);
+}
+
 static void a_control_must_have_the_same_connection(void **state)
 {
     const struct history late = {5, {POD_FIN, TO_HOME, REUSE, TO_ENTRY, TESTS_FAIL}};
@@ -164,6 +175,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_protection_survives_a_power_loss),
+        cmocka_unit_test(an_early_sweep_gives_no_source_port_to_a_stranger),
         cmocka_unit_test(a_control_must_have_the_same_connection),
         cmocka_unit_test(conntrack_alone_ignores_a_reset_after_a_lost_segment),
         cmocka_unit_test(a_successor_survives_the_return_of_the_traffic),
