@@ -10,6 +10,8 @@
 
 #define TABLE_OWNER "%s/windows" /* the table of a hand-off must outlast ours */
 
+enum { DOUBT_S = 30 }; /* as conntrack waits for the last ACK */
+
 enum handoff_result adoption_inspect(struct mnl_socket *nl, struct handoff_flow *f,
                                      struct adoption *ret)
 {
@@ -34,11 +36,19 @@ enum handoff_result adoption_inspect_with(struct mnl_socket *nl, struct handoff_
         !(taken->is_liberal || taken->is_closed || taken->is_offloaded))
         return has_bypass ? HANDOFF_CLOSED : HANDOFF_UNTRACKED;
     tcp_entry_delete_silent(nl, taken);
-    /* The client has sent a reset. Or the Pod has closed, and the source port is in use again. */
-    if ((has_bypass ? bypass->state == TCP_CONNTRACK_CLOSE
-                    : has_any && (taken->fins & FIN_OF_POD) != 0) &&
+    /* The client has sent a reset. Or a SYN has replaced the bypass, and the entry node has seen
+     * the end. */
+    if ((has_bypass
+             ? bypass->state == TCP_CONNTRACK_CLOSE
+             : has_any && f->fins == FINS_OF_BOTH && flow_end_eq(taken->new_from, f->source)) &&
         tcp_entry_change(nl, tcp_entry_write_delete, taken) == 0)
         return has_bypass ? HANDOFF_CLOSED : HANDOFF_UNTRACKED;
+    /* The client's FIN may have taken the bypass. But the entry node may also have rebooted, and
+     * given the port to another client. The next packet of an open connection undoes this. */
+    if (has_any && !has_bypass && (taken->fins & FIN_OF_POD) != 0 && taken->expires_s > DOUBT_S) {
+        taken->expires_s = DOUBT_S;
+        (void)tcp_entry_change(nl, tcp_entry_write_timeout, taken);
+    }
     if (!has_bypass || taken->is_offloaded)
         return HANDOFF_NO_BYPASS;
     tcp_entry_add_fins(nl, taken, f->fins | (bypass->has_original_fin ? FIN_OF_CLIENT : 0));

@@ -50,10 +50,14 @@ static enum handoff_result look_up(const struct job *j, struct handoff_flow *f)
     const struct handoff_flow told = *f;
     struct tcp_entry e;
     const int r = tcp_entry_find(j->nl, f->client, f->service, &e);
+    /* Only a new handshake makes a strict entry without the tag. */
+    const bool is_successor =
+        e.state != TCP_CONNTRACK_NONE && !e.is_liberal && e.tag != j->request->tag;
 
-    /* A reset or a new handshake proves the end, whereas a missing entry may have been lost. */
-    f->fins =
-        e.state == TCP_CONNTRACK_CLOSE || e.state == TCP_CONNTRACK_SYN_SENT ? FINS_OF_BOTH : 0;
+    /* That or a reset proves the end, whereas a missing entry may have been lost. */
+    f->fins = is_successor || e.state == TCP_CONNTRACK_CLOSE || e.state == TCP_CONNTRACK_SYN_SENT
+                  ? FINS_OF_BOTH
+                  : 0;
     if (r < 0 || !flow_end_eq(e.from, f->client))
         return r < 0 && r != -ENOENT ? HANDOFF_KERNEL : HANDOFF_UNTRACKED;
     if (e.is_liberal)

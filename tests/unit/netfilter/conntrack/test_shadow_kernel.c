@@ -559,15 +559,30 @@ static void the_next_connection_through_the_same_entry_node_replaces_an_adopted_
     assert_true(is_adopted(lab.flow, lab.remapped));
 }
 
-static void a_reused_source_port_ends_an_adoption_after_the_pods_fin(void **state)
+static void a_reused_source_port_ends_an_adoption_if_the_entry_node_says_so(void **state)
+{
+    lab_begin(state);
+    adopt();
+    lab_open(lab.source, lab.pod, lab.remapped, lab.pod);
+    lab.flow.fins = FINS_OF_BOTH;
+    assert_int_equal(lab_step(SHADOW_VERIFY), HANDOFF_UNTRACKED);
+    assert_int_equal(lab_count_entries(), 1);
+}
+
+static void a_reused_source_port_ends_a_silent_adoption_after_the_pods_fin(void **state)
 {
     lab_begin(state);
     adopt();
     lab_open(lab.source, lab.pod, lab.remapped, lab.pod);
     assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_NO_BYPASS);
     assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
-    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_UNTRACKED);
-    assert_int_equal(lab_count_entries(), 1);
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_NO_BYPASS);
+    assert_in_range(lab_entry(lab.client, lab.service).expires_s, 25, 30);
+    assert_true(lab_translates(lab.client, lab.service, ACK, lab.source, lab.pod));
+    assert_true(lab_entry(lab.client, lab.service).expires_s > 30);
+    lab_set_timeout(lab.client, lab.service, 10);
+    assert_int_equal(lab_step(SHADOW_RENEW), HANDOFF_NO_BYPASS);
+    assert_in_range(lab_entry(lab.client, lab.service).expires_s, 1, 10);
 }
 
 static void the_same_client_on_the_same_source_port_ends_an_adoption(void **state)
@@ -742,6 +757,23 @@ static void a_sweep_removes_a_reset_entry_that_is_not_masqueraded(void **state)
     assert_in_range(lab_entry(lab.client, lab.service).expires_s, 0, 1);
 }
 
+static void a_closed_successor_proves_the_end_and_a_missing_entry_does_not(void **state)
+{
+    for (int is_successor = 0; is_successor < 2; is_successor++) {
+        lab_begin(state);
+        assert_int_equal(lab_step(SHADOW_LOOK_UP), HANDOFF_UNTRACKED);
+        assert_int_equal(lab.reply.fins, 0);
+        lab_open_at_entry();
+        if (!is_successor)
+            assert_int_equal(lab_step(SHADOW_LOOK_UP), HANDOFF_UNCONFIRMED);
+        assert_true(lab_passes(lab.client, lab.service, FIN | ACK));
+        assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
+        assert_true(lab_passes(lab.client, lab.service, ACK));
+        assert_int_equal(lab_step(SHADOW_LOOK_UP), HANDOFF_UNTRACKED);
+        assert_int_equal(lab.reply.fins, is_successor ? FINS_OF_BOTH : 0);
+    }
+}
+
 static void a_connection_is_open_until_its_last_ack(void **state)
 {
     lab_begin(state);
@@ -794,7 +826,8 @@ int main(void)
         TEST(only_an_entry_with_the_tag_is_released),
         TEST(a_strict_entry_was_never_adopted),
         TEST(the_next_connection_through_the_same_entry_node_replaces_an_adopted_one),
-        TEST(a_reused_source_port_ends_an_adoption_after_the_pods_fin),
+        TEST(a_reused_source_port_ends_an_adoption_if_the_entry_node_says_so),
+        TEST(a_reused_source_port_ends_a_silent_adoption_after_the_pods_fin),
         TEST(the_same_client_on_the_same_source_port_ends_an_adoption),
         TEST(an_adopted_entry_closes_with_the_fin_that_the_entry_node_has_seen),
         TEST(only_a_liberal_entry_gets_the_fin_that_the_pods_node_has_seen),
@@ -805,6 +838,7 @@ int main(void)
         TEST(a_sweep_makes_a_closed_entry_strict_unless_its_last_fin_may_be_under_way),
         TEST(a_sweep_leaves_a_reset_entry_its_source_port),
         TEST(a_sweep_removes_a_reset_entry_that_is_not_masqueraded),
+        TEST(a_closed_successor_proves_the_end_and_a_missing_entry_does_not),
         TEST(a_connection_is_open_until_its_last_ack),
     };
 

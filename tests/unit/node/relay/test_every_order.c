@@ -94,6 +94,27 @@ static void an_early_sweep_gives_no_source_port_to_a_stranger(void **state)
     assert_int_equal(failures_of(cut, WITH_DEFAULTS) & LEAKS, 0);
 }
 
+static void an_adopted_entry_ends_although_a_syn_has_replaced_its_bypass(void **state)
+{
+    const struct history same = {7,
+                                 {WAIT, ENTRY_PAUSES, ENTRY_RETURNS, TO_ENTRY, DATA, RESET, REUSE}};
+    const struct history other = {
+        7, {WAIT, ENTRY_PAUSES, ENTRY_RETURNS, TO_ENTRY, RESET, REUSE, NEW_CLIENT}};
+
+    (void)state;
+    assert_int_equal(failures_of(same, WITH_DEFAULTS), 0);
+    assert_int_equal(failures_of(other, WITH_DEFAULTS), 0);
+}
+
+static void a_half_closed_connection_survives_a_stranger_after_a_reboot(void **state)
+{
+    const struct history h = {
+        7, {WAIT, POWER_LOSS, ENTRY_RETURNS, POD_FIN, TO_ENTRY, NEW_CLIENT, WAIT}};
+
+    (void)state;
+    assert_int_equal(failures_of(h, WITH_DEFAULTS), 0);
+}
+
 static void a_control_must_have_the_same_connection(void **state)
 {
     const struct history late = {5, {POD_FIN, TO_HOME, REUSE, TO_ENTRY, TESTS_FAIL}};
@@ -176,6 +197,8 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_protection_survives_a_power_loss),
         cmocka_unit_test(an_early_sweep_gives_no_source_port_to_a_stranger),
+        cmocka_unit_test(an_adopted_entry_ends_although_a_syn_has_replaced_its_bypass),
+        cmocka_unit_test(a_half_closed_connection_survives_a_stranger_after_a_reboot),
         cmocka_unit_test(a_control_must_have_the_same_connection),
         cmocka_unit_test(conntrack_alone_ignores_a_reset_after_a_lost_segment),
         cmocka_unit_test(a_successor_survives_the_return_of_the_traffic),
