@@ -74,6 +74,24 @@ def test_a_closed_entry_does_not_capture_the_next_connection(site):
     assert broken(later) == 0
 
 
+def test_a_returned_entry_does_not_capture_the_next_connection_some_seconds_later(site):
+    """The close is not forwarded, so no sweep follows it."""
+    connections = protected(site, 2)
+    die(site)
+    assert broken(connections) == 0
+    site.mend("oak")
+    until_counts(site, "fir", givenBack=len(connections))
+    site.steer("oak")
+    assert broken(connections) == 0
+    time.sleep(9)  # until the sweeps for the forwarded packets have ended
+    ports = [close(connection, how) for connection, how in zip(connections, ["by the Pod", "with a reset"] * 2, strict=True)]
+    time.sleep(3.5)
+    site.steer("elm")
+    later = [site.connect(ip, port=port) for ip, port in ports]
+    site.steer("oak")
+    assert broken(later) == 0
+
+
 def test_an_earlier_connection_does_not_swallow_the_close_of_a_later_one(site):
     """The node that has served the earlier connection is asked first, and its conntrack finds a lone FIN invalid."""
     for k, (earlier, later) in enumerate([("oak", "fir"), ("fir", "oak")]):

@@ -60,6 +60,8 @@ static enum handoff_result look_up(const struct job *j, struct handoff_flow *f)
                   : 0;
     if (r < 0 || !flow_end_eq(e.from, f->client))
         return r < 0 && r != -ENOENT ? HANDOFF_KERNEL : HANDOFF_UNTRACKED;
+    if (e.fins != FINS_OF_BOTH) /* else its last FIN may be under way */
+        tcp_entry_disarm(j->nl, &e);
     if (e.is_liberal)
         tcp_entry_delete_silent(j->nl, &e);
     if (!e.is_open)

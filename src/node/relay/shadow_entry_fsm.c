@@ -270,6 +270,15 @@ struct mono shadow_entry_tick(struct shadow_entry *e, struct mono now)
     return t->lengths[SENT] + t->lengths[FAILED] > 0 ? e->repeat_at : (struct mono){0};
 }
 
+/* Returns the `pause_ns` of shadow_next_in_pass. It is short while there is a liberal entry,
+ * because one that has closed would capture the client's next connection until its lookup. */
+static int64_t pause_ns(const struct shadow_entry *e, struct mono now)
+{
+    const int64_t quick_ns = shadow_quick_pause_ns(&e->table);
+
+    return mono_before(now, e->quick_until) && quick_ns < SHADOW_PASS_NS ? quick_ns : 0;
+}
+
 /* Returns the next record to look up, or NULL. Old connections get only half of the window, so that
  * a peer that does not answer cannot hold up new ones. */
 static struct shadow *next_to_look_up(struct shadow_entry *e, struct mono now)
@@ -281,7 +290,8 @@ static struct shadow *next_to_look_up(struct shadow_entry *e, struct mono now)
         return shadow_first(t, NEW);
     if (under_way >= WINDOW / 2)
         return NULL;
-    return t->lengths[OLD] > 0 ? shadow_first(t, OLD) : shadow_next_in_pass(t, now, 0);
+    return t->lengths[OLD] > 0 ? shadow_first(t, OLD)
+                               : shadow_next_in_pass(t, now, pause_ns(e, now));
 }
 
 void shadow_entry_next(struct shadow_entry *e, struct mono now, struct shadow_work *ret)
@@ -301,6 +311,9 @@ void shadow_entry_next(struct shadow_entry *e, struct mono now, struct shadow_wo
             shadow_move(&e->table, s, SHADOW_RESTING);
             continue;
         }
+        s->is_liberal |= s->state == CLAIMING && !f.is_unused;
+        if (s->is_liberal)
+            e->quick_until = mono_add(now, SHADOW_PASS_NS);
         shadow_move(&e->table, s, LOOKING);
         w->step = steps[s->state];
         w->deadline = mono_earlier(w->deadline, mono_add(s->asked_at, REPLY_NS));

@@ -31,6 +31,7 @@ struct shadow_entry {
     bool is_leaving;
     uint32_t attempt;
     struct mono repeat_at;
+    struct mono quick_until; /* a recent lookup was for a liberal entry */
 };
 
 void shadow_entry_init(struct shadow_entry *e, struct shadow_entry_hooks hooks, uint32_t random);

@@ -148,6 +148,11 @@ struct shadow *shadow_next_in_pass(struct shadow_table *t, struct mono now, int6
     return s;
 }
 
+int64_t shadow_quick_pause_ns(const struct shadow_table *t)
+{
+    return NS_PER_SEC + (int64_t)t->records.count * CHECK_NS;
+}
+
 void shadow_work_add(struct shadow_work *w, struct shadow_cause cause, const struct handoff_flow *f)
 {
     size_t cap = w->cap;

@@ -28,6 +28,7 @@ struct shadow {
     };
     uint8_t state, queue, tries, len;
     uint8_t obstacle; /* enum handoff_result: why packets would not reach it on the Pod's node */
+    bool is_liberal;  /* a claim has made the entry node's entry liberal */
     /* The connection in the format of handoff_flow_write, which needs a quarter of the memory. */
     uint8_t flow[];
 };
@@ -68,6 +69,8 @@ struct shadow *shadow_first(const struct shadow_table *t, uint8_t queue);  /* or
  * table, up to `pause_ns`. With 0, the limit is four minutes, and a pass also begins when the table
  * has doubled. */
 struct shadow *shadow_next_in_pass(struct shadow_table *t, struct mono now, int64_t pause_ns);
+/* The shortest pause that is worth its cost, for a table whose connections have liberal entries. */
+int64_t shadow_quick_pause_ns(const struct shadow_table *t);
 
 /* Why a flow is in a request. All but the first member are about a message that awaits a reply. */
 struct shadow_cause {

@@ -757,6 +757,20 @@ static void a_sweep_removes_a_reset_entry_that_is_not_masqueraded(void **state)
     assert_in_range(lab_entry(lab.client, lab.service).expires_s, 0, 1);
 }
 
+static void a_lookup_makes_a_closed_entry_strict(void **state)
+{
+    lab_begin(state);
+    lab_open_at_entry();
+    assert_int_equal(lab_step(SHADOW_LOOK_UP), HANDOFF_UNCONFIRMED);
+    assert_int_equal(lab_step(SHADOW_LOOSEN), HANDOFF_OK);
+    assert_int_equal(lab_step(SHADOW_REFRESH), HANDOFF_OK);
+    assert_true(lab_entry(lab.client, lab.service).is_liberal);
+    assert_true(lab_passes(lab.client, lab.service, RST));
+    assert_int_equal(lab_step(SHADOW_REFRESH), HANDOFF_UNTRACKED);
+    assert_true(lab_entry(lab.client, lab.service).is_closed);
+    assert_false(lab_entry(lab.client, lab.service).is_liberal);
+}
+
 static void a_closed_successor_proves_the_end_and_a_missing_entry_does_not(void **state)
 {
     for (int is_successor = 0; is_successor < 2; is_successor++) {
@@ -838,6 +852,7 @@ int main(void)
         TEST(a_sweep_makes_a_closed_entry_strict_unless_its_last_fin_may_be_under_way),
         TEST(a_sweep_leaves_a_reset_entry_its_source_port),
         TEST(a_sweep_removes_a_reset_entry_that_is_not_masqueraded),
+        TEST(a_lookup_makes_a_closed_entry_strict),
         TEST(a_closed_successor_proves_the_end_and_a_missing_entry_does_not),
         TEST(a_connection_is_open_until_its_last_ack),
     };

@@ -115,6 +115,18 @@ static void a_half_closed_connection_survives_a_stranger_after_a_reboot(void **s
     assert_int_equal(failures_of(h, WITH_DEFAULTS), 0);
 }
 
+static void a_returned_entry_captures_nothing_some_seconds_after_its_close(void **state)
+{
+    const struct history reset = {
+        10, {WAIT, ENTRY_PAUSES, DATA, ENTRY_RETURNS, WAIT, TO_ENTRY, RESET, WAIT, TO_HOME, REUSE}};
+    const struct history closed = {
+        9, {WAIT, ENTRY_PAUSES, ENTRY_RETURNS, CLIENT_FIN, WAIT, POD_FIN, WAIT, TO_HOME, REUSE}};
+
+    (void)state;
+    assert_int_equal(failures_of(reset, WITH_DEFAULTS), 0);
+    assert_int_equal(failures_of(closed, WITH_DEFAULTS), 0);
+}
+
 static void a_control_must_have_the_same_connection(void **state)
 {
     const struct history late = {5, {POD_FIN, TO_HOME, REUSE, TO_ENTRY, TESTS_FAIL}};
@@ -199,6 +211,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(an_early_sweep_gives_no_source_port_to_a_stranger),
         cmocka_unit_test(an_adopted_entry_ends_although_a_syn_has_replaced_its_bypass),
         cmocka_unit_test(a_half_closed_connection_survives_a_stranger_after_a_reboot),
+        cmocka_unit_test(a_returned_entry_captures_nothing_some_seconds_after_its_close),
         cmocka_unit_test(a_control_must_have_the_same_connection),
         cmocka_unit_test(conntrack_alone_ignores_a_reset_after_a_lost_segment),
         cmocka_unit_test(a_successor_survives_the_return_of_the_traffic),

@@ -460,6 +460,33 @@ static void an_adopted_connection_is_claimed_with_a_token_and_protected_again(vo
     }
 }
 
+static size_t count_checks(int ms)
+{
+    size_t count = 0;
+
+    for (; ms > 0; ms -= STEP_MS) {
+        lab.now = mono_add(lab.now, STEP_MS * NS_PER_MS);
+        run_for(0);
+        count += lab.lookups;
+        if (lab.messages > 0)
+            reply(HANDOFF_OK);
+    }
+    return count;
+}
+
+static void passes_are_quick_only_while_a_claimed_connection_is_open(void **state)
+{
+    (void)state;
+    claim_one();
+    reply(HANDOFF_RETURNED);
+    assert_in_range(count_checks(2 * PASS_MS), 25, 32);
+    lab.lookup = HANDOFF_UNTRACKED;
+    assert_int_equal(count_checks(2 * PASS_MS), 1);
+    lab.lookup = HANDOFF_OK;
+    protect_one();
+    assert_int_equal(count_checks(2 * PASS_MS), 2);
+}
+
 static void a_claim_that_must_wait_is_repeated_and_releases_nothing(void **state)
 {
     (void)state;
@@ -732,6 +759,7 @@ int main(void)
         TEST(old_connections_leave_half_of_the_window_to_new_ones),
         TEST(an_adopted_connection_is_claimed_with_a_token_and_protected_again),
         TEST(a_closed_connection_is_released_without_a_claim),
+        TEST(passes_are_quick_only_while_a_claimed_connection_is_open),
         TEST(a_claim_that_must_wait_is_repeated_and_releases_nothing),
         TEST(nothing_is_claimed_unless_the_entry_is_liberal),
         TEST(only_connections_to_unlisted_pods_wait_for_any_peer),
