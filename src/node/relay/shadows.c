@@ -32,10 +32,6 @@
  * connections for ever. */
 #define SEEK_NS (5 * NS_PER_SEC)
 #define WARN_NS (10 * NS_PER_SEC)
-/* The shortest time between renewals. They are frequent, because they also remove the entries of
- * closed connections. */
-#define RENEW_MIN_NS NS_PER_SEC
-#define RENEW_EACH_NS (5 * NS_PER_MS)
 
 enum {
     LIST_SHARE = 20,      /* listings take at most one part in this many of the time */
@@ -73,6 +69,7 @@ struct shadows {
     struct shadow_pod pod;
     struct shadow_work pod_work;
     struct mono adoption_began, told;
+    int64_t renew_max_ns;
     uint64_t adoptions, failures; /* the counts before this adoption */
     uint64_t returns_seen, returns_logged;
     struct log_limit warnings;
@@ -329,13 +326,12 @@ static int64_t renew_ns(void)
 static void note_adoption(struct shadows *s, struct mono now)
 {
     const bool adopts = s->pod_work.count > 0 && s->pod_work.step == SHADOW_ADOPT;
-    int64_t quick_ns;
 
     if (adopts && !mono_is_set(s->adoption_began)) {
         s->adoption_began = now;
         s->adoptions = s->pod.adoptions;
         s->failures = s->pod.failures;
-        s->pod.renew_ns = renew_ns();
+        s->renew_max_ns = renew_ns();
     }
     if (adopts && mono_sub(now, s->told) >= TELL_NS &&
         mono_sub(now, s->adoption_began) < TELL_MAX_NS) {
@@ -354,8 +350,6 @@ static void note_adoption(struct shadows *s, struct mono now)
                  F_U("failed", s->pod.failures - s->failures),
                  F_U("ms", (uint64_t)(mono_sub(now, s->adoption_began) / NS_PER_MS)));
     s->adoption_began = (struct mono){0};
-    quick_ns = RENEW_MIN_NS + RENEW_EACH_NS * (int64_t)s->pod.adopted.records.count;
-    s->pod.renew_ns = quick_ns < s->pod.renew_ns ? quick_ns : s->pod.renew_ns;
 }
 
 /* Extends the hold in the kernel at once, and waits briefly for that. A node that is dying can
@@ -430,6 +424,10 @@ static void on_work(void *arg)
     if (!is_on(s))
         return;
     if (judges(s) && s->pod_work.count == 0) {
+        const int64_t quick_ns = shadow_quick_pause_ns(&s->pod.adopted);
+
+        /* A renewal also removes the entries of closed connections. */
+        s->pod.renew_ns = quick_ns < s->renew_max_ns ? quick_ns : s->renew_max_ns;
         shadow_pod_next(&s->pod, now, &s->pod_work);
         ask_for(s, &s->pod_work, on_pod_work);
     }
@@ -574,6 +572,7 @@ struct shadows *shadows_new(const struct handoff_checks *checks, struct relay_me
     s->opened.bytes = wr_growing();
     s->listed.bytes = wr_growing();
     s->list_at = mono_now();
+    s->renew_max_ns = SHADOW_PASS_NS;
     evutil_secure_rng_get_bytes(random, sizeof(random));
     members->shadow_epoch = random[0] | 1;
     shadow_entry_init(&s->entry, (struct shadow_entry_hooks){place, is_keeper, send_shadow, s},
