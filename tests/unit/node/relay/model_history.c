@@ -176,9 +176,9 @@ struct outcome history_judge(const struct history *h, bool traces)
         if (p == WITHOUT_FORWARDING && o.has_broken_path && o.last_entry == HOME &&
             control.last_entry != HOME)
             failures |= BREAKS;
-        /* Forwarding hides a move, so it may leave an entry that would stay without that move. */
-        if (p == WITHOUT_FORWARDING && (unavoidable & ~failures & LEAVES_REMAINS) != 0)
-            failures |= history_play(h, WITHOUT_MOVES, false).failures & LEAVES_REMAINS;
+        /* Forwarding hides a move, so conntrack may do what it would do without that move. */
+        if (p == WITHOUT_FORWARDING && (unavoidable & ~failures & ~BREAKS) != 0)
+            failures |= history_play(h, WITHOUT_MOVES, false).failures & (LEAKS | LEAVES_REMAINS);
         unavoidable &= failures | ((failures & BREAKS) != 0 ? LEAVES_REMAINS : 0);
     }
     o.failures &= ~unavoidable;

@@ -24,7 +24,7 @@ struct outcome {
     unsigned failures; /* bit 0 is rule 1 */
     unsigned excused;  /* by what has happened to the connection */
     bool has_lost_reset, is_handed_off, has_broken_path;
-    int last_entry; /* as in struct model_world */
+    int last_entry;           /* as in struct model_world */
     bool is_possible[EVENTS]; /* as the next event */
 };
 

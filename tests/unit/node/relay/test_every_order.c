@@ -90,6 +90,7 @@ static void an_early_sweep_gives_no_source_port_to_a_stranger(void **state)
     const struct history cut = {6, {HOME_IS_CUT_OFF, TO_THIRD, TO_ENTRY, RESET, WAIT, NEW_CLIENT}};
 
     (void)state;
+    assert_int_equal(failures_of(paused, WITHOUT_MOVES) & LEAKS, 0);
     assert_int_equal(failures_of(paused, WITH_DEFAULTS) & LEAKS, 0);
     assert_int_equal(failures_of(cut, WITH_DEFAULTS) & LEAKS, 0);
 }
@@ -159,6 +160,20 @@ static void conntrack_alone_ignores_a_reset_after_a_lost_segment(void **state)
     assert_int_equal(failures_of((struct history){2, {TO_THIRD, RESET}}, WITHOUT_MOVES), 0);
 }
 
+static void masquerading_alone_reuses_the_port_of_a_pod_that_has_missed_the_end(void **state)
+{
+    static const struct history all[] = {
+        {7, {TO_THIRD, HOME_IS_CUT_OFF, RESET, WAIT, WAIT, TO_ENTRY, NEW_CLIENT}},
+        {5, {HOME_PAUSES, POWER_LOSS, ENTRY_RETURNS, TO_ENTRY, NEW_CLIENT}},
+    };
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
+        assert_int_equal(failures_of(all[i], WITHOUT_MOVES) & LEAKS, LEAKS);
+        assert_int_equal(history_judge(&all[i], false).failures, 0);
+    }
+}
+
 /* The exceptions would excuse these histories. */
 static void a_successor_survives_the_return_of_the_traffic(void **state)
 {
@@ -225,6 +240,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_restarted_speaker_renews_as_often_as_its_predecessor),
         cmocka_unit_test(a_control_must_have_the_same_connection),
         cmocka_unit_test(conntrack_alone_ignores_a_reset_after_a_lost_segment),
+        cmocka_unit_test(masquerading_alone_reuses_the_port_of_a_pod_that_has_missed_the_end),
         cmocka_unit_test(a_successor_survives_the_return_of_the_traffic),
         cmocka_unit_test(a_reset_during_a_pause_of_the_pods_node_ends_the_shadow),
         cmocka_unit_test(the_rules_hold_in_every_order),
