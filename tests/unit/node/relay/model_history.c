@@ -47,10 +47,21 @@ static bool is_adopted(void)
            world.clients[CLIENT].state == OPEN;
 }
 
+/* The connection has not closed yet, so it may still count as protected. */
+static bool awaits_last_ack(const struct model_entry *e)
+{
+    for (const struct model_socket *k = world.pod; k < world.pod + POD_SOCKETS; k++) {
+        if (e != NULL && e->state == TCP_CONNTRACK_LAST_ACK && k->connection == e->connection &&
+            k->state == OPEN && k->has_sent_fin && k->has_received_fin)
+            return true;
+    }
+    return false;
+}
+
 static bool has_remains(void)
 {
     for (int n = 0; n < NODES; n++) {
-        if (is_open(entry_at(n)) || count_protected(n) > 0)
+        if (is_open(entry_at(n)) || count_protected(n) > (awaits_last_ack(entry_at(n)) ? 1 : 0))
             return true;
     }
     return false;
