@@ -85,7 +85,7 @@ def test_a_returned_entry_does_not_capture_the_next_connection_some_seconds_late
     assert broken(connections) == 0
     time.sleep(9)  # until the sweeps for the forwarded packets have ended
     ports = [close(connection, how) for connection, how in zip(connections, ["by the Pod", "with a reset"] * 2, strict=True)]
-    time.sleep(3.5)
+    time.sleep(6.5)
     site.steer("elm")
     later = [site.connect(ip, port=port) for ip, port in ports]
     site.steer("oak")

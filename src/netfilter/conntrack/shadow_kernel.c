@@ -60,7 +60,7 @@ static enum handoff_result look_up(const struct job *j, struct handoff_flow *f)
                   : 0;
     if (r < 0 || !flow_end_eq(e.from, f->client))
         return r < 0 && r != -ENOENT ? HANDOFF_KERNEL : HANDOFF_UNTRACKED;
-    if (e.fins != FINS_OF_BOTH) /* else its last FIN may be under way */
+    if (e.state == TCP_CONNTRACK_CLOSE) /* in TIME_WAIT, a FIN may still be retransmitted */
         tcp_entry_disarm(j->nl, &e);
     if (e.is_liberal)
         tcp_entry_delete_silent(j->nl, &e);
@@ -201,9 +201,10 @@ static enum handoff_result renew(const struct job *j, struct handoff_flow *f)
                                    ? tcp_entry_write_unheard
                                    : tcp_entry_write_timeout,
                                &a.taken);
+    if (retires || a.taken.state == TCP_CONNTRACK_CLOSE)
+        tcp_entry_disarm(j->nl, &a.taken);
     if (!retires)
         return result;
-    tcp_entry_disarm(j->nl, &a.taken);
     a.bypass.expires_s = RETIRED_S; /* since Linux 6.0, a fixed timeout cannot be changed */
     if ((result == HANDOFF_KNOWN || result == HANDOFF_CLOSED) &&
         tcp_entry_change(j->nl, tcp_entry_write_delete_bypass, &a.bypass) == 0)

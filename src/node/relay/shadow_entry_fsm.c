@@ -7,6 +7,9 @@
 /* How long to wait for a reply. After that, the lookup is too old for a release. */
 #define REPLY_NS NS_PER_SEC
 #define RETRY_NS (500 * NS_PER_MS)
+/* How long the record of a closed liberal entry stays, so that a later lookup can delete the entry
+ * once it has been silent. */
+#define LINGER_NS (6 * NS_PER_SEC)
 /* Reports of a SYN within this time are the same SYN. The kernel only gives its age, a little
  * late. */
 #define SAME_SYN_NS (100 * NS_PER_MS)
@@ -368,7 +371,10 @@ void shadow_entry_on_kernel(struct shadow_entry *e, struct mono now, const struc
             continue;
         if (f->result == HANDOFF_UNTRACKED && f->fins == FINS_OF_BOTH)
             note_end(e, s);
-        if (f->result == (s->state == RELEASING ? HANDOFF_OK : HANDOFF_UNTRACKED))
+        if (f->result == HANDOFF_UNTRACKED && f->fins != FINS_OF_BOTH && s->is_liberal &&
+            mono_sub(now, s->asked_at) < LINGER_NS)
+            shadow_move(&e->table, s, SHADOW_RESTING);
+        else if (f->result == (s->state == RELEASING ? HANDOFF_OK : HANDOFF_UNTRACKED))
             shadow_drop(&e->table, s);
         else if (s->state == RELEASING)
             advance(e, now, s, *f, HANDOFF_NO_ANSWER);

@@ -128,6 +128,24 @@ static void a_returned_entry_captures_nothing_some_seconds_after_its_close(void 
     assert_int_equal(failures_of(closed, WITH_DEFAULTS), 0);
 }
 
+static void a_returned_entry_passes_a_retransmitted_fin(void **state)
+{
+    const struct history h = {10,
+                              {WAIT, ENTRY_PAUSES, DATA, ENTRY_RETURNS, WAIT, HOME_PAUSES,
+                               CLIENT_FIN, HOME_RETURNS, POD_FIN, HOME_RESTARTS}};
+
+    (void)state;
+    assert_int_equal(failures_of(h, WITH_DEFAULTS), 0);
+}
+
+static void an_adopted_entry_captures_nothing_some_seconds_after_its_reset(void **state)
+{
+    const struct history h = {7, {WAIT, POWER_LOSS, TO_HOME, RESET, WAIT, TO_THIRD, REUSE}};
+
+    (void)state;
+    assert_int_equal(failures_of(h, WITH_DEFAULTS), 0);
+}
+
 static void a_restarted_speaker_renews_as_often_as_its_predecessor(void **state)
 {
     const struct history h = {9,
@@ -237,6 +255,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(an_adopted_entry_ends_although_a_syn_has_replaced_its_bypass),
         cmocka_unit_test(a_half_closed_connection_survives_a_stranger_after_a_reboot),
         cmocka_unit_test(a_returned_entry_captures_nothing_some_seconds_after_its_close),
+        cmocka_unit_test(a_returned_entry_passes_a_retransmitted_fin),
+        cmocka_unit_test(an_adopted_entry_captures_nothing_some_seconds_after_its_reset),
         cmocka_unit_test(a_restarted_speaker_renews_as_often_as_its_predecessor),
         cmocka_unit_test(a_control_must_have_the_same_connection),
         cmocka_unit_test(conntrack_alone_ignores_a_reset_after_a_lost_segment),

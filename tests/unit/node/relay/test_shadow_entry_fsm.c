@@ -481,7 +481,7 @@ static void passes_are_quick_only_while_a_claimed_connection_is_open(void **stat
     reply(HANDOFF_RETURNED);
     assert_in_range(count_checks(2 * PASS_MS), 25, 32);
     lab.lookup = HANDOFF_UNTRACKED;
-    assert_int_equal(count_checks(2 * PASS_MS), 1);
+    assert_in_range(count_checks(2 * PASS_MS), 5, 7); /* until the closed entry has been silent */
     lab.lookup = HANDOFF_OK;
     protect_one();
     assert_int_equal(count_checks(2 * PASS_MS), 2);
