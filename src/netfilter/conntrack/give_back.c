@@ -45,7 +45,8 @@ enum handoff_result adoption_inspect_with(struct mnl_socket *nl, struct handoff_
         return has_bypass ? HANDOFF_CLOSED : HANDOFF_UNTRACKED;
     /* The client's FIN may have taken the bypass. But the entry node may also have rebooted, and
      * given the port to another client. The next packet of an open connection undoes this. */
-    if (has_any && !has_bypass && (taken->fins & FIN_OF_POD) != 0 && taken->expires_s > DOUBT_S) {
+    if (has_any && !has_bypass && !taken->is_closed && (taken->fins & FIN_OF_POD) != 0 &&
+        taken->expires_s > DOUBT_S) {
         taken->expires_s = DOUBT_S;
         (void)tcp_entry_change(nl, tcp_entry_write_timeout, taken);
     }

@@ -585,6 +585,20 @@ static void a_reused_source_port_ends_a_silent_adoption_after_the_pods_fin(void 
     assert_in_range(lab_entry(lab.client, lab.service).expires_s, 1, 10);
 }
 
+/* A shorter timeout would look like silence, and the next renewal would delete the entry. */
+static void a_reused_source_port_leaves_a_closed_adoption_its_timeout(void **state)
+{
+    lab_begin(state);
+    adopt();
+    lab_open(lab.source, lab.pod, lab.remapped, lab.pod);
+    assert_true(lab_passes(lab.pod, lab.source, FIN | ACK));
+    assert_true(lab_passes(lab.client, lab.service, FIN | ACK));
+    assert_true(lab_passes(lab.pod, lab.source, ACK));
+    (void)lab_step(SHADOW_RENEW);
+    assert_true(lab_entry(lab.client, lab.service).is_closed);
+    assert_true(lab_entry(lab.client, lab.service).expires_s > 30);
+}
+
 static void the_same_client_on_the_same_source_port_ends_an_adoption(void **state)
 {
     lab_begin(state);
@@ -842,6 +856,7 @@ int main(void)
         TEST(the_next_connection_through_the_same_entry_node_replaces_an_adopted_one),
         TEST(a_reused_source_port_ends_an_adoption_if_the_entry_node_says_so),
         TEST(a_reused_source_port_ends_a_silent_adoption_after_the_pods_fin),
+        TEST(a_reused_source_port_leaves_a_closed_adoption_its_timeout),
         TEST(the_same_client_on_the_same_source_port_ends_an_adoption),
         TEST(an_adopted_entry_closes_with_the_fin_that_the_entry_node_has_seen),
         TEST(only_a_liberal_entry_gets_the_fin_that_the_pods_node_has_seen),
