@@ -9,7 +9,7 @@
 #define RETRY_NS (500 * NS_PER_MS)
 /* How long the record of a closed liberal entry stays, so that a later lookup can delete the entry
  * once it has been silent. */
-#define LINGER_NS (6 * NS_PER_SEC)
+#define LINGER_NS (5 * NS_PER_SEC)
 /* Reports of a SYN within this time are the same SYN. The kernel only gives its age, a little
  * late. */
 #define SAME_SYN_NS (100 * NS_PER_MS)
@@ -360,6 +360,18 @@ static void on_lookup(struct shadow_entry *e, struct mono now, struct shadow *s,
     send_command(e, s);
 }
 
+/* Whether the record stays for another lookup, although its liberal entry has closed. The time
+ * counts from the first lookup that has found it closed. */
+static bool lingers(struct shadow *s, const struct handoff_flow *f, struct mono now)
+{
+    const bool was_closed = s->is_closed;
+
+    s->is_closed = f->result == HANDOFF_UNTRACKED && f->fins != FINS_OF_BOTH && s->is_liberal;
+    if (s->is_closed && !was_closed)
+        s->asked_at = now;
+    return s->is_closed && mono_sub(now, s->asked_at) < LINGER_NS;
+}
+
 void shadow_entry_on_kernel(struct shadow_entry *e, struct mono now, const struct shadow_work *w)
 {
     for (const struct handoff_flow *f = w->flows; f < w->flows + w->count; f++) {
@@ -371,8 +383,7 @@ void shadow_entry_on_kernel(struct shadow_entry *e, struct mono now, const struc
             continue;
         if (f->result == HANDOFF_UNTRACKED && f->fins == FINS_OF_BOTH)
             note_end(e, s);
-        if (f->result == HANDOFF_UNTRACKED && f->fins != FINS_OF_BOTH && s->is_liberal &&
-            mono_sub(now, s->asked_at) < LINGER_NS)
+        if (lingers(s, f, now))
             shadow_move(&e->table, s, SHADOW_RESTING);
         else if (f->result == (s->state == RELEASING ? HANDOFF_OK : HANDOFF_UNTRACKED))
             shadow_drop(&e->table, s);

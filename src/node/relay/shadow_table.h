@@ -29,6 +29,7 @@ struct shadow {
     uint8_t state, queue, tries, len;
     uint8_t obstacle; /* enum handoff_result: why packets would not reach it on the Pod's node */
     bool is_liberal;  /* a claim has made the entry node's entry liberal */
+    bool is_closed;   /* the last lookup found that entry closed */
     /* The connection in the format of handoff_flow_write, which needs a quarter of the memory. */
     uint8_t flow[];
 };

@@ -487,6 +487,18 @@ static void passes_are_quick_only_while_a_claimed_connection_is_open(void **stat
     assert_int_equal(count_checks(2 * PASS_MS), 2);
 }
 
+/* With many records, the pause between two passes is longer than a closed entry needs. */
+static void a_closed_liberal_entry_is_checked_again_after_a_long_pause(void **state)
+{
+    (void)state;
+    claim_one();
+    reply(HANDOFF_RETURNED);
+    assert_true(count_checks(PASS_MS) > 0);
+    lab.lookup = HANDOFF_UNTRACKED;
+    lab.now = mono_add(lab.now, 10 * NS_PER_SEC);
+    assert_in_range(count_checks(2 * PASS_MS), 5, 7);
+}
+
 static void a_claim_that_must_wait_is_repeated_and_releases_nothing(void **state)
 {
     (void)state;
@@ -760,6 +772,7 @@ int main(void)
         TEST(an_adopted_connection_is_claimed_with_a_token_and_protected_again),
         TEST(a_closed_connection_is_released_without_a_claim),
         TEST(passes_are_quick_only_while_a_claimed_connection_is_open),
+        TEST(a_closed_liberal_entry_is_checked_again_after_a_long_pause),
         TEST(a_claim_that_must_wait_is_repeated_and_releases_nothing),
         TEST(nothing_is_claimed_unless_the_entry_is_liberal),
         TEST(only_connections_to_unlisted_pods_wait_for_any_peer),
