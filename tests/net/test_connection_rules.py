@@ -109,6 +109,30 @@ def test_an_earlier_connection_does_not_swallow_the_close_of_a_later_one(site):
         assert server.recv(1) == b""
 
 
+@pytest.mark.parametrize("was_protected", [False, True])
+def test_a_lost_connection_does_not_stay_caught_by_a_socket_in_time_wait(site, was_protected):
+    """Its packets get the source port of a closed connection, whose socket answers them with an ACK instead of a reset. Here the
+    proxy keeps the client's port and fir checks no windows, because both would otherwise depend on chance."""
+    site.net.run("fir", "sysctl", "-qw", "net.netfilter.nf_conntrack_tcp_be_liberal=1")
+    site.add_proxy("oak", "masquerade")
+    site.steer("oak")
+    earlier = site.connect(VIPS[0], port=5001)
+    until_counts(site, protected=int(was_protected))
+    close(earlier)
+    time.sleep(0.2)
+    flush_conntrack(site, "oak")
+    site.steer("elm")
+    lost = site.connect(VIPS[0], port=5001)
+    flush_conntrack(site, "elm")
+    site.steer("oak")
+    lost[0].sendall(b"?")
+    until(lambda: entries(site, "oak") == 1, PATIENCE, "the socket answers", step=0.1)
+    site.add_proxy("oak")
+    site.kill("elm")
+    site.start("elm")  # when a peer returns, oak checks all its connections
+    assert broken([lost]) == 1
+
+
 def test_connections_return_although_the_tests_fail(site):
     connections = protected(site)
     die(site)

@@ -326,6 +326,7 @@ foreach name, entry : {
   'conntrack/give_back': [conntrack_lab, conntrack],
   'conntrack/handoff_kernel': [conntrack_lab, conntrack],
   'conntrack/held_sweep': [wrapped_conntrack, conntrack],
+  'conntrack/picked_up': [conntrack_lab, conntrack],
   'tables/restamp_table': [wrapped_netlink, tables],
   'rules/rules_process': [fake_clock, rules],
   'returns/return_marks': [conntrack_lab, conntrack],

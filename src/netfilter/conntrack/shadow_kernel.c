@@ -66,6 +66,11 @@ static enum handoff_result look_up(const struct job *j, struct handoff_flow *f)
         tcp_entry_delete_silent(j->nl, &e);
     if (!e.is_open)
         return HANDOFF_UNTRACKED;
+    /* Conntrack has picked up the packets of a lost connection, and given them the source port of
+     * a closed one. That socket answers with ACKs, so the client would wait for ever. */
+    if (e.lacks_scales && e.fins == 0 && told.fins == FINS_OF_BOTH && e.tag == j->request->tag &&
+        tcp_entry_change(j->nl, tcp_entry_write_delete, &e) == 0)
+        return HANDOFF_UNTRACKED;
     *f = handoff_describe(&e, j->request->returns);
     if (e.is_liberal) /* the previous speaker of this node may have adopted it */
         (void)adoption_inspect(j->nl, f, &(struct adoption){0});
@@ -98,7 +103,8 @@ static enum handoff_result verify(const struct job *j, struct handoff_flow *f)
         return HANDOFF_OK;
     }
     adoption = adoption_inspect_with(j->nl, f, has_any ? &own : NULL, &a);
-    if (own.is_closed && own.tag == j->request->tag) /* the entry node may have missed a FIN */
+    /* The entry node may have missed a FIN. A bypass looks closed too, but leads elsewhere. */
+    if (own.is_closed && tcp_entry_leads(&own, f->source, f->pod))
         f->fins = FINS_OF_BOTH;
     if (!has_own || j->request->step != SHADOW_TAG)
         return has_own ? HANDOFF_UNTRACKED : adoption;

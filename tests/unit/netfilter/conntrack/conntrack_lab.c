@@ -303,6 +303,17 @@ void lab_open(struct flow_end from, struct flow_end to, struct flow_end new_from
         assert_int_equal(write_proxy(from.ip.family, NULL), 0);
 }
 
+void lab_pick_up(struct flow_end new_from, bool does_reply_match)
+{
+    assert_int_equal(write_proxy(lab.family, &(struct ends){new_from, lab.pod}), 0);
+    assert_true(lab_translates(lab.client, lab.service, ACK, new_from, lab.pod));
+    numbers = does_reply_match ? NULL : &(struct lab_numbers){1u << 30, 1u << 30, 1000, 0};
+    assert_true(lab_translates(lab.pod, new_from, ACK, lab.service, lab.client));
+    numbers = NULL;
+    assert_true(lab_translates(lab.client, lab.service, ACK, new_from, lab.pod));
+    assert_int_equal(write_proxy(lab.family, NULL), 0);
+}
+
 void lab_open_own(void)
 {
     lab_open(lab.source, lab.pod, lab.source, lab.pod);

@@ -61,6 +61,8 @@ void lab_intercept(int (*before)(uint16_t type, int nth));
 /* A handshake, which the node translates to the second pair of ends. */
 void lab_open(struct flow_end from, struct flow_end to, struct flow_end new_from,
               struct flow_end new_to);
+/* The client's connection without a handshake. The Pod replies, maybe for another connection. */
+void lab_pick_up(struct flow_end new_from, bool does_reply_match);
 void lab_open_own(void);      /* the connection, as its Pod's node sees it */
 void lab_open_at_entry(void); /* as its entry node does */
 
