@@ -8,7 +8,7 @@ import pytest
 
 from lab import lan, netns
 from lab.folder import NODES, PATIENCE, pool, service
-from lab.forwarding import VIPS, Counter, broken, verified
+from lab.forwarding import VIPS, Counter, broken, readable, verified
 from lab.netns import until
 from lab.spread import Spread, die, drop, entries, flush_conntrack, pass_again, protected, until_counts
 
@@ -109,6 +109,21 @@ def test_an_earlier_connection_does_not_swallow_the_close_of_a_later_one(site):
         assert server.recv(1) == b""
 
 
+def test_a_closed_entry_does_not_swallow_the_reset_of_a_later_connection(site):
+    """The traffic moves away and back within seconds, as in a rollout of the speakers."""
+    ports = [close(connection, "with a reset") for connection in site.open_through("oak", 2)]
+    time.sleep(0.2)
+    site.steer("elm")
+    later = [site.connect(ip, port=port) for ip, port in ports]
+    site.steer("oak")
+    assert broken(later[::2]) == 0  # the others send nothing before their reset
+    for connection in later:
+        close(connection, "with a reset")
+    for _, server in later:
+        with pytest.raises(ConnectionResetError):
+            server.recv(1)
+
+
 @pytest.mark.parametrize("was_protected", [False, True])
 def test_a_lost_connection_does_not_stay_caught_by_a_socket_in_time_wait(site, was_protected):
     """Its packets get the source port of a closed connection, whose socket answers them with an ACK instead of a reset. Here the
@@ -128,6 +143,8 @@ def test_a_lost_connection_does_not_stay_caught_by_a_socket_in_time_wait(site, w
     lost[0].sendall(b"?")
     until(lambda: entries(site, "oak") == 1, PATIENCE, "the socket answers", step=0.1)
     site.add_proxy("oak")
+    until(lambda: "ASSURED" in site.net.run("oak", "sh", "-c", "grep 'dport=80 ' /proc/net/nf_conntrack || true") or readable(lost, 0),
+          PATIENCE, "the client's next packet, after which the entry counts as open", step=0.1)
     site.kill("elm")
     site.start("elm")  # when a peer returns, oak checks all its connections
     assert broken([lost]) == 1

@@ -9,8 +9,6 @@
 
 #include <netinet/in.h>
 
-#define CLOSING_CHAIN "closing"
-
 enum {
     LAST_ACK_MS = 30000, /* conntrack's timeout after the second FIN; after a reset it is shorter */
     OPENED_MAX = 65540,  /* this also limits the lookups during a SYN flood */
@@ -48,7 +46,7 @@ static void put_labels(struct nft_batch *b)
 
 void relay_opened_put_objects(struct nft_batch *b, const struct relay_table *t)
 {
-    nft_add_chain(b, CLOSING_CHAIN);
+    nft_add_chain(b, RELAY_CLOSING_CHAIN);
     if (!t->lacks_labels)
         put_labels(b);
     if (!t->notes_opened)
@@ -76,7 +74,7 @@ void relay_opened_put_closing(struct nft_batch *b, const struct relay_table *t)
     nft_if(b, NFT_CMP_NEQ, &(uint8_t){TCP_ACK}, 1);
     nft_load_payload(b, NFT_KEY, NFT_PAYLOAD_TRANSPORT_HEADER, 13, 1);
     nft_if(b, NFT_CMP_NEQ, &(uint8_t){TCP_ACK | TCP_PSH}, 1);
-    nft_go(b, NFT_JUMP, CLOSING_CHAIN);
+    nft_go(b, NFT_JUMP, RELAY_CLOSING_CHAIN);
 }
 
 void relay_opened_put_syn(struct nft_batch *b, const struct relay_table *t)

@@ -13,6 +13,7 @@
 #include "tables/nft.h"
 #include "tables/relay_table.h"
 
+#define RELAY_CLOSING_CHAIN "closing"
 #define RELAY_OPENED_SET "opened"
 #define RELAY_UNNOTED "unnoted" /* counts the SYNs for which the set was full */
 

@@ -5,6 +5,7 @@
  *
  * arriving               every packet, after conntrack and before destination NAT
  *   closing              notes FINs and resets (relay_opened.c), and returns
+ *     pass_reset         copies a client's reset to the peers that recently had a flow of this IP
  *   inspect              packets with a low TTL or without an established connection, and UDP
  *     test               answers the test packets of peers, and records the results of ours
  *     reopen             copies a SYN to the peer on which its ports have just closed
@@ -477,6 +478,38 @@ static void put_reopen(struct nft_batch *b, const struct relay_table *t)
     nft_end(b);
 }
 
+/* Copies a reset that has matched one of our entries to each peer that is a guess for its IP.
+ * Conntrack accepts every reset for a closed entry, so it may be that of a later connection there.
+ * Nobody repeats a reset, and that connection would stay open for days. */
+static void put_pass_reset(struct nft_batch *b, const struct relay_table *t)
+{
+    for (size_t i = 0; i < t->peers.responsive; i++) {
+        load_address_at(b, t, &t->peers.hosts[i]);
+        nft_if_in(b, "likely");
+        relay_set_mark(b, 0);
+        relay_set_message_type(b, RELAY_TTL_DIRECT);
+        relay_copy_to(b, t, &t->peers.hosts[i]);
+        relay_set_ttl(b, RELAY_TTL_MAX + 1);
+        nft_end(b);
+    }
+    relay_set_mark(b, 0);
+    nft_end(b);
+}
+
+/* Extends RELAY_CLOSING_CHAIN, because a tracked packet never reaches "inspect". */
+static void put_tracked_reset(struct nft_batch *b, const struct relay_table *t)
+{
+    relay_if_flags(b, TCP_RST, TCP_RST);
+    if_ours(b);
+    relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
+    nft_load_meta(b, NFT_KEY, NFT_META_IIFNAME);
+    nft_if_equal(b, t->interface, IFNAMSIZ);
+    /* Skip a packet that another program has marked, because "pass_reset" would erase the mark. */
+    nft_load_meta(b, NFT_KEY, NFT_META_MARK);
+    nft_if_equal(b, &(uint32_t){0}, sizeof(uint32_t));
+    nft_go(b, NFT_JUMP, "pass_reset");
+}
+
 /* Handles a client's packet of a connection that this node lacks. A learned flow goes straight to
  * its peer, without a rate limit. Other packets are steered, or start a search. */
 static void put_stray(struct nft_batch *b, const struct relay_table *t)
@@ -774,11 +807,23 @@ static void put_counter(struct nft_batch *b, const char *name)
 }
 
 static const struct relay_chain chains[] = {
-    {"copy_back", put_copy_back}, {"bounce", put_bounce},       {"deliver", put_deliver},
-    {"learn", put_learn},         {"nobody", put_nobody},       {"ask_next", put_ask_next},
-    {"excess", put_excess},       {"ask_first", put_ask_first}, {"guess", put_guess},
-    {"forget", put_forget},       {"stray", put_stray},         {"test", put_test},
-    {"doubt", put_doubt},         {"classify", put_classify},   {"reopen", put_reopen},
+    {"copy_back", put_copy_back},
+    {"bounce", put_bounce},
+    {"deliver", put_deliver},
+    {"learn", put_learn},
+    {"nobody", put_nobody},
+    {"ask_next", put_ask_next},
+    {"excess", put_excess},
+    {"ask_first", put_ask_first},
+    {"guess", put_guess},
+    {"forget", put_forget},
+    {"stray", put_stray},
+    {"test", put_test},
+    {"doubt", put_doubt},
+    {"classify", put_classify},
+    {"reopen", put_reopen},
+    {"pass_reset", put_pass_reset},
+    {RELAY_CLOSING_CHAIN, put_tracked_reset},
 };
 
 static void fill(struct nft_batch *b, const void *arg)

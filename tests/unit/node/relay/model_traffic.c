@@ -178,6 +178,7 @@ static void route(int n, struct segment s, enum model_verdict v)
 
 /* --- the relay table --- */
 
+enum { GUESS_MS = 10000 };
 enum answer { MISS, FOUND, SILENCE };
 
 static struct model_flow *flow_at(int n, const struct segment *s)
@@ -238,6 +239,8 @@ static bool forward(int n, const struct segment *s)
     for (size_t i = 0; i < k->peers.asked && a == MISS; i++) {
         a = ask(n, peer_at(k, i), s, true);
         f->is_learned[peer_at(k, i)] |= a == FOUND;
+        if (a == FOUND)
+            k->guess_until[peer_at(k, i)] = world.now_ms + GUESS_MS;
     }
     k->searches++;
     k->results += a != SILENCE;
@@ -257,6 +260,16 @@ static void note_syn(int n, const struct segment *s)
     }
 }
 
+static void pass_reset(int n, const struct segment *s)
+{
+    const struct model_kernel *k = &world.nodes[n].kernel;
+
+    for (size_t i = 0; i < k->peers.responsive; i++) {
+        if (world.now_ms < k->guess_until[peer_at(k, i)])
+            (void)ask(n, peer_at(k, i), s, false);
+    }
+}
+
 static void from_client(const struct segment *s)
 {
     const int n = world.gate;
@@ -269,6 +282,8 @@ static void from_client(const struct segment *s)
     k->arrivals += v != MODEL_TRACKED;
     if (k->has_table && s->flags == SEGMENT_SYN && v == MODEL_NEW)
         note_syn(n, s);
+    if (k->has_table && (s->flags & SEGMENT_RST) != 0 && is_ours(n, s, v))
+        pass_reset(n, s);
     if (!k->has_table || s->flags == SEGMENT_SYN || is_ours(n, s, v) || !forward(n, s))
         route(n, *s, v);
 }

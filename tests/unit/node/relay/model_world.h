@@ -40,7 +40,7 @@ struct model_kernel {
     struct model_conntrack conntrack;
     bool has_table, has_moved, has_left_entries;
     struct relay_order peers;
-    int64_t hold_until, frozen_until, echoed[NODES];
+    int64_t hold_until, frozen_until, echoed[NODES], guess_until[NODES];
     uint64_t arrivals, searches, results;
     bool is_used[NODES];
     struct model_flow {
