@@ -66,8 +66,9 @@ static enum handoff_result look_up(const struct job *j, struct handoff_flow *f)
         tcp_entry_delete_silent(j->nl, &e);
     if (!e.is_open)
         return HANDOFF_UNTRACKED;
-    /* Conntrack has picked up the packets of a lost connection, and given them the source port of
-     * a closed one. That socket answers with ACKs, so the client would wait for ever. */
+    /* Delete an entry without a handshake if the Pod's node says that its connection has closed.
+     * The proxy has given a lost connection the source port of a socket in TIME-WAIT. That socket
+     * answers with ACKs instead of a reset, so the client would wait for ever. */
     if (e.lacks_scales && e.fins == 0 && told.fins == FINS_OF_BOTH && e.tag == j->request->tag &&
         tcp_entry_change(j->nl, tcp_entry_write_delete, &e) == 0)
         return HANDOFF_UNTRACKED;

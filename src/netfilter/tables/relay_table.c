@@ -126,6 +126,27 @@ static void send_direct(struct nft_batch *b, const struct relay_table *t,
     relay_send_direct(b, t, peer, is_counted);
 }
 
+/* Ends the rule. It sends the peer a copy of a client's packet. The original continues on this
+ * node, without a mark and with the TTL of a client's packet. */
+static void send_copy(struct nft_batch *b, const struct relay_table *t,
+                      const struct relay_host *peer, enum relay_ttl type)
+{
+    relay_set_mark(b, 0);
+    relay_set_message_type(b, type);
+    relay_copy_to(b, t, peer);
+    relay_set_ttl(b, RELAY_TTL_MAX + 1);
+    nft_end(b);
+}
+
+/* Ends the rule with a jump to a chain that uses send_copy. It skips a packet that another program
+ * has marked, because that chain would erase the mark. */
+static void jump_if_unmarked(struct nft_batch *b, const char *chain)
+{
+    nft_load_meta(b, NFT_KEY, NFT_META_MARK);
+    nft_if_equal(b, &(uint32_t){0}, sizeof(uint32_t));
+    nft_go(b, NFT_JUMP, chain);
+}
+
 static void ask(struct nft_batch *b, const struct relay_table *t, const struct relay_host *peer)
 {
     relay_set_message_type(b, RELAY_TTL_ASK);
@@ -283,10 +304,7 @@ static void put_inspect(struct nft_batch *b, const struct relay_table *t)
     relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
     relay_load_flow(b, t);
     nft_if_in(b, "ended");
-    /* Skip a packet that another program has marked, because "reopen" would erase the mark. */
-    nft_load_meta(b, NFT_KEY, NFT_META_MARK);
-    nft_if_equal(b, &(uint32_t){0}, sizeof(uint32_t));
-    nft_go(b, NFT_JUMP, "reopen");
+    jump_if_unmarked(b, "reopen");
 
     if (has_udp(t)) {
         nft_if_protocol(b, IPPROTO_UDP);
@@ -468,29 +486,21 @@ static void put_reopen(struct nft_batch *b, const struct relay_table *t)
             continue;
         relay_load_flow_at(b, t, &t->peers.hosts[i]);
         nft_if_in(b, RELAY_FLOW_SET);
-        relay_set_mark(b, 0);
-        relay_set_message_type(b, RELAY_TTL_GONE);
-        relay_copy_to(b, t, &t->peers.hosts[i]);
-        relay_set_ttl(b, RELAY_TTL_MAX + 1);
-        nft_end(b);
+        send_copy(b, t, &t->peers.hosts[i], RELAY_TTL_GONE);
     }
     relay_set_mark(b, 0);
     nft_end(b);
 }
 
-/* Copies a reset that has matched one of our entries to each peer that is a guess for its IP.
- * Conntrack accepts every reset for a closed entry, so it may be that of a later connection there.
- * Nobody repeats a reset, and that connection would stay open for days. */
+/* Copies a client's reset to each peer that recently had a connection of the same IP. The reset has
+ * matched one of our entries, but conntrack accepts any reset for a closed entry. It may belong to
+ * a later connection on that peer, which would otherwise stay open for days. */
 static void put_pass_reset(struct nft_batch *b, const struct relay_table *t)
 {
     for (size_t i = 0; i < t->peers.responsive; i++) {
         load_address_at(b, t, &t->peers.hosts[i]);
         nft_if_in(b, "likely");
-        relay_set_mark(b, 0);
-        relay_set_message_type(b, RELAY_TTL_DIRECT);
-        relay_copy_to(b, t, &t->peers.hosts[i]);
-        relay_set_ttl(b, RELAY_TTL_MAX + 1);
-        nft_end(b);
+        send_copy(b, t, &t->peers.hosts[i], RELAY_TTL_DIRECT);
     }
     relay_set_mark(b, 0);
     nft_end(b);
@@ -504,10 +514,7 @@ static void put_tracked_reset(struct nft_batch *b, const struct relay_table *t)
     relay_if_ttl(b, NFT_CMP_GT, RELAY_TTL_MAX);
     nft_load_meta(b, NFT_KEY, NFT_META_IIFNAME);
     nft_if_equal(b, t->interface, IFNAMSIZ);
-    /* Skip a packet that another program has marked, because "pass_reset" would erase the mark. */
-    nft_load_meta(b, NFT_KEY, NFT_META_MARK);
-    nft_if_equal(b, &(uint32_t){0}, sizeof(uint32_t));
-    nft_go(b, NFT_JUMP, "pass_reset");
+    jump_if_unmarked(b, "pass_reset");
 }
 
 /* Handles a client's packet of a connection that this node lacks. A learned flow goes straight to
