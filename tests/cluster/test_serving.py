@@ -18,6 +18,7 @@ from lab.programs import PATIENCE
 from lab.speakers import Speakers, natural_owner
 
 NODES = ("oak", "elm", "fir")
+FLOW_MOVES_S = 3  # --wait-for-proxy, and a second
 KEY = {"metallb.io/allow-shared-ip": "k"}
 # For each IP: the annotations, the protocols of each of its Services, and whether new TCP clients avoid an unready Pod with 470165aa.
 KINDS = [({}, ["TCP"], True),
@@ -104,6 +105,9 @@ def test_clients_follow_a_flapping_probe(net, setup):
                 follows = moves or (forwards and "steellb.io/balance" in annotations) or (followed and setup == "470165aa")
                 made = site.connections_to(ip, (serving if follows else []) or ["oak"])
                 connections += made if forwards or not moves else []
-                assert "UDP" not in services[-1] or site.node_of_flow(ip) in ((serving if moves else []) or ["oak"]), IPS[ip]
+                nodes = (serving if moves else []) or ["oak"]
+                if len(services) > 1 and "steellb.io/share" in annotations and moves:  # each of these Services is steered on its own
+                    until(lambda ip=ip, nodes=nodes: site.node_of_flow(ip) in nodes, FLOW_MOVES_S, f"the flow of {IPS[ip]} follows")
+                assert "UDP" not in services[-1] or site.node_of_flow(ip) in nodes, IPS[ip]
             assert all(len(owners) == 1 for owners in speakers.owners_of_all(list(IPS)).values())
             assert broken(connections) == 0, serving

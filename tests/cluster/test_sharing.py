@@ -213,6 +213,7 @@ def test_a_rollout_breaks_no_connection(apart):
         check("elm")
     apart.place("mail", "fir")  # its old Pod keeps the open connections
     apart.until_served("mail", "fir")
+    until(lambda: {talk(s)[0] for s in flows} == {"fir"}, 3, "the open flows follow the new ones")  # each datagram must get an answer
     check("fir")
 
 
