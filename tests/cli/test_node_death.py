@@ -202,6 +202,8 @@ def test_a_router_uses_a_dead_node_until_the_hold_time_ends(cluster, spec, unrea
     for name in "elm", "oak":  # the last live node cannot probe itself, or its probes only reach the dead one
         cluster.report(name, misses=["fir"])
     assert ("hold time" in cluster.expect("untested")) == ("hold time" in cluster.ask("status").out) == (hold_s is not None)
+    notes = [line for line in cluster.ask("status").out.splitlines() if line.startswith("note: ") and "hold time" in line]
+    assert len(notes) == (hold_s is not None) and all(": fir " in note and len(note) <= 100 for note in notes), notes
     cluster.report("elm", "never-answered", misses=["fir"])
     assert ("hold time" in cluster.expect("untested" if hold_s is None else "degraded")) == (hold_s is not None)
     cluster.api.put("bgppeers", annotated(bgp_peer("tor", "192.0.2.254", **spec), failover="med"))

@@ -275,6 +275,8 @@ def test_a_normal_start_logs_no_error(running):
 
 def test_status(running, viewer):
     until(lambda: "all speakers see" in running.ask("status").out, PATIENCE, "the speakers have reported")
+    until(lambda: "outside the nodes' subnet" in running.ask("status").out, PATIENCE, "the note about the untested Service", step=0.5)
+    assert "change the pool" in running.ask("status", "-v").out
     answer = running.ask("status", config=viewer)
     assert (answer.status, answer.err) == (0, ""), answer
     lines = answer.out.splitlines()

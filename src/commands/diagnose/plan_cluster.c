@@ -566,8 +566,11 @@ static const char *remark_on(const struct plan_steps *h, struct arena *a)
     if (e->doubt != NULL && e->doubt != e->shared)
         return e->doubt->code == PROBLEM_GATEWAY_UNUSABLE ? e->doubt->args[2]
                                                           : gist_of(e->doubt->brief, a);
-    if (h->problem != NULL && (h->problem == e->outside || h->problem == e->stale_route))
-        return h->problem->brief;
+    if (h->problem != NULL && h->problem == e->outside)
+        return "its IP is outside the nodes' subnet, so the router needs a route to it";
+    if (h->problem != NULL && h->problem == e->stale_route)
+        return arena_printf(a, "%s does not respond, but may get traffic until the hold time ends",
+                            h->problem->args[1]);
     if (h->is_unreported)
         return "it answers, but no speaker reports it";
     if (e->ignored != NULL)
