@@ -10,6 +10,7 @@
 #include "diagnose/plan_backends.h"
 #include "diagnose/plan_cluster_sessions.h"
 #include "diagnose/plan_peers.h"
+#include "diagnose/remarks.h"
 #include "model/node_drain.h"
 #include "plan/plan_external.h"
 #include "plan/plan_gateways.h"
@@ -18,8 +19,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-
-#define UNANSWERED "it does not respond to probes, so test it from a client"
 
 /* --- problems --- */
 
@@ -81,20 +80,6 @@ static void add_fault(struct cluster_status *s, enum problem_code code, const st
     fault_add_text(&line, f);
     problem_add(s, problem_new(s->arena, code,
                                (const char * [PROBLEM_ARGS_MAX + 1]){NULL, text_str(&line)}));
-}
-
-/* The start of a message, without its details and without the next step. */
-static const char *gist_of(const char *text, struct arena *a)
-{
-    static const char *const ends[] = {"; ", ". ", ": ", ", which", ", whose", ", since"};
-    size_t len = strlen(text);
-
-    for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
-        const char *end = strstr(text, ends[i]);
-
-        len = end != NULL && (size_t)(end - text) < len ? (size_t)(end - text) : len;
-    }
-    return arena_strndup(a, text, len);
 }
 
 static void note_add(struct cluster_status *s, const char *text, const char *brief)
@@ -300,7 +285,7 @@ static void note_diversion(struct cluster_status *s, const struct plan *p)
     const char *text = node_reports_diversion(&p->reports, NULL, NULL, s->arena);
 
     if (text != NULL)
-        note_add(s, text, gist_of(text, s->arena));
+        note_add(s, text, remark_gist(text, s->arena));
 }
 
 static void check_rights(struct cluster_status *s, const struct plan *p)
@@ -542,49 +527,6 @@ static void add_affected(struct cluster_status *s, struct service_summary *servi
     problem_append(s, service->verdict);
 }
 
-/* What is worth a note about a Service that does not fail, or NULL. */
-static const char *remark_on(const struct plan_steps *h, struct arena *a)
-{
-    const struct evidence *e = &h->evidence;
-
-    if (h->state == SERVICE_IDLE)
-        return gist_of(h->problem->brief, a);
-    if (h->is_starting)
-        return e->failing != NULL ? "one of its Pods is failing"
-               : h->problem->code == PROBLEM_POD_NOT_READY && h->problem != e->overdue
-                   ? "one of its Pods is terminating"
-               : e->overdue != NULL ? "it is announced, but a Pod stays unready"
-                                    : "it is announced, and its Pods are starting";
-    if (h->problem != NULL && h->problem->code == PROBLEM_EXTERNAL_ENDPOINT)
-        return arena_printf(a, "probes fail, and %s", gist_of(h->problem->brief, a));
-    if (h->cause == CAUSE_NEVER_ANSWERED)
-        return e->shared != NULL
-                   ? arena_printf(a, "probes fail, and %s", gist_of(e->shared->brief, a))
-                   : UNANSWERED;
-    if (h->problem != NULL && h->problem->code == PROBLEM_PORTS_ISOLATED)
-        return UNANSWERED; /* a failed link of the only other node looks the same */
-    if (e->doubt != NULL && e->doubt != e->shared)
-        return e->doubt->code == PROBLEM_GATEWAY_UNUSABLE ? e->doubt->args[2]
-                                                          : gist_of(e->doubt->brief, a);
-    if (h->problem != NULL && h->problem == e->outside)
-        return "its IP is outside the nodes' subnet, so the router needs a route to it";
-    if (h->problem != NULL && h->problem == e->stale_route)
-        return arena_printf(a, "%s does not respond, but may get traffic until the hold time ends",
-                            h->problem->args[1]);
-    if (h->is_unreported)
-        return "it answers, but no speaker reports it";
-    if (e->ignored != NULL)
-        return gist_of(e->ignored, a);
-    if (e->failing != NULL && h->state == SERVICE_HEALTHY)
-        return "it answers, but one of its Pods is failing";
-    if (e->starting != NULL && h->state == SERVICE_HEALTHY)
-        return e->lacks_serving ? "it answers, but its Pods are not ready"
-                                : "it answers, but not all of its Pods are ready";
-    return e->source_ranges != NULL
-               ? arena_printf(a, "only clients in %s may connect", e->source_ranges)
-               : NULL;
-}
-
 static void check_services(struct cluster_status *s, const struct plan *p,
                            const struct problem *config_problem)
 {
@@ -613,7 +555,7 @@ static void check_services(struct cluster_status *s, const struct plan *p,
             continue; /* the problem is listed for that part */
         if (h.state == SERVICE_BROKEN || h.state == SERVICE_DEGRADED)
             add_affected(s, service, root_of(s, p, &h, config_problem), h.problem);
-        else if ((remark = remark_on(&h, h.arena)) != NULL)
+        else if ((remark = remark_on_service(&h, h.arena)) != NULL)
             note_add(s, service->verdict, arena_printf(s->arena, "%s: %s", service->name, remark));
     }
 }
@@ -702,7 +644,7 @@ static void note_unanswered(struct cluster_status *s, const struct plan *p)
                         s->arena,
                         "%s %s does not respond to probes from node %s, so test it from a client: %s",
                         f->service, ip_format(f->ip).s, r->node, f->text),
-                    arena_printf(s->arena, "%s: " UNANSWERED, f->service));
+                    arena_printf(s->arena, "%s: " REMARK_UNANSWERED, f->service));
         }
     }
 }
@@ -720,7 +662,7 @@ static void add_advice(void *arg, enum advice_level level, enum object_kind kind
                        arena_printf(s->arena, "%s %s: %s", object_kind_name(kind), name, text)));
     else
         note_about(s, arena_printf(s->arena, "%s %s", object_kind_name(kind), name), text,
-                   gist_of(text, s->arena));
+                   remark_gist(text, s->arena));
 }
 
 /* Two Services on one address work if their ports differ. */
