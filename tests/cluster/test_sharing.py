@@ -27,6 +27,8 @@ CLIENTS = (routed.CLIENT, "2001:db8:1::2")
 POOLS = {"lan": ("203.0.113.200", "2001:db8::200"), "bgp": ("198.18.0.200", "2001:db8:99::200")}
 VIPS = [ip for pair in POOLS.values() for ip in pair]
 PORTS = {"web": 80, "mail": 25, "game": 27015}  # oldest first
+TERMINATING = {"ready": False, "serving": True, "terminating": True}
+RECOVERY_S = 10  # far below the two minutes for which conntrack would keep a stale entry
 ONE_MODE = pytest.mark.parametrize("lab", ["iptables"], indirect=True)
 
 
@@ -106,7 +108,7 @@ class Lab:
             self.plane.admin.create(made)
             until(lambda of=of: set(ips(self.plane.admin.get("Service", f"{app}-{of}", "default"))) == set(POOLS[of]), PATIENCE, "IPs")
 
-    def place(self, app, *nodes):
+    def place(self, app, *nodes, terminating=()):
         for of in POOLS:
             for k, family in enumerate(("IPv4", "IPv6")):
                 self.plane.admin.apply({
@@ -114,7 +116,8 @@ class Lab:
                     "metadata": {"name": f"{app}-{of}-{k}", "namespace": "default",
                                  "labels": {"kubernetes.io/service-name": f"{app}-{of}"}},
                     "ports": [{"name": p.lower(), "protocol": p, "port": 8080} for p in ("TCP", "UDP")],
-                    "endpoints": [{"addresses": [PODS[n][k]], "nodeName": n} for n in nodes]})
+                    "endpoints": [{"addresses": [PODS[n][k]], "nodeName": n, "conditions": TERMINATING if n in terminating else {}}
+                                  for n in (*nodes, *terminating)]})
 
     def open(self, ip, app, kind=socket.SOCK_STREAM, timeout=PATIENCE):
         with InNamespace(self.net._name("client")):
@@ -160,6 +163,15 @@ class Lab:
 def talk(s, size=1):
     s.send(bytes(size))
     return s.recv(100).decode().split()
+
+
+def until_flows_reach(flows, node):
+    """When an endpoint is removed, datagrams can be lost until the speakers and kube-proxy have all seen that."""
+    def reaches(s):
+        s.send(b"?")
+        return select.select([s], [], [], 0.5)[0] and s.recv(100).decode().split()[0] == node
+    for s in flows:
+        until(lambda s=s: reaches(s), RECOVERY_S, f"the flow to {s.getpeername()[0]} reaches {node}")
 
 
 @pytest.fixture(scope="module", params=["iptables", "nftables"])
@@ -211,10 +223,21 @@ def test_a_rollout_breaks_no_connection(apart):
         apart.until_announced(announcer)
         apart.until_served("mail", "elm")
         check("elm")
-    apart.place("mail", "fir")  # its old Pod keeps the open connections
+    apart.place("mail", "fir", terminating=["elm"])  # its old Pod keeps the open connections
+    # Each datagram must get an answer. With BGP, a flow may stay with the old Pod.
+    until(lambda: [talk(s)[0] for s in flows][:2] == ["fir", "fir"], PATIENCE, "the flows of the Layer 2 IPs move")
+    apart.place("mail", "fir")
+    until_flows_reach(flows, "fir")
     apart.until_served("mail", "fir")
-    until(lambda: {talk(s)[0] for s in flows} == {"fir"}, 3, "the open flows follow the new ones")  # each datagram must get an answer
     check("fir")
+
+
+def test_open_flows_recover_when_their_pod_is_replaced_at_once(apart):
+    flows = [apart.open(ip, "mail", socket.SOCK_DGRAM) for ip in VIPS for _ in range(4)]  # the router spreads them over the nodes
+    until_flows_reach(flows, "elm")  # the fixture may just have replaced the Pod, too
+    apart.place("mail", "fir")
+    until_flows_reach(flows, "fir")
+    assert {talk(s)[0] for s in flows for _ in range(10)} == {"fir"}
 
 
 def test_a_new_pod_gets_traffic_only_after_a_wait_for_its_proxy(apart):
