@@ -11,6 +11,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <linux/filter.h>
 #include <netinet/in.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -217,6 +218,48 @@ static void keeps_another_secret_out(void **state)
     tear_down(&f);
 }
 
+static int datagram_socket_of(size_t i)
+{
+    for (int fd = 0; fd < FD_SETSIZE; fd++) {
+        struct sockaddr_in a = {0};
+        int type = 0;
+
+        if (getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &(socklen_t){sizeof(type)}) == 0 &&
+            getsockname(fd, (struct sockaddr *)&a, &(socklen_t){sizeof(a)}) == 0 &&
+            type == SOCK_DGRAM && a.sin_addr.s_addr == htonl(HOST + (uint32_t)i))
+            return fd;
+    }
+    fail_msg("node %zu has no UDP socket", i);
+    return -1;
+}
+
+/* A socket filter stands for a firewall that lets only TCP into the first node. */
+static void is_blocked_only_while_no_datagram_arrives(void **state)
+{
+    struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
+    const struct sock_fprog filter = {1, &drop};
+    struct fixture f;
+    int fd;
+
+    (void)state;
+    set_up(&f);
+    start(&f, 0, SECRET);
+    start(&f, 1, SECRET);
+    join_all(&f, 1);
+    UNTIL(&f, all_see(&f, 0x3));
+    assert_false(gossip_session_is_blocked(f.nodes[0].session));
+
+    fd = datagram_socket_of(0);
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)), 0);
+    UNTIL(&f, gossip_session_is_blocked(f.nodes[0].session));
+    assert_false(gossip_session_is_blocked(f.nodes[1].session));
+
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_DETACH_FILTER, &(int){0}, sizeof(int)), 0);
+    UNTIL(&f, !gossip_session_is_blocked(f.nodes[0].session));
+    assert_true(all_see(&f, 0x3));
+    tear_down(&f);
+}
+
 static int dial(const struct fixture *f, size_t i)
 {
     struct sockaddr_in a = {.sin_family = AF_INET,
@@ -408,10 +451,15 @@ static void reports_what_it_cannot_bind(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(joins_leaves_and_dies),        cmocka_unit_test(works_without_a_secret),
-        cmocka_unit_test(keeps_another_secret_out),     cmocka_unit_test(answers_requests),
-        cmocka_unit_test(answers_a_half_closed_stream), cmocka_unit_test(bounds_connections),
-        cmocka_unit_test(reports_what_it_cannot_bind),  cmocka_unit_test(ignores_kernel_probes),
+        cmocka_unit_test(joins_leaves_and_dies),
+        cmocka_unit_test(works_without_a_secret),
+        cmocka_unit_test(keeps_another_secret_out),
+        cmocka_unit_test(answers_requests),
+        cmocka_unit_test(answers_a_half_closed_stream),
+        cmocka_unit_test(bounds_connections),
+        cmocka_unit_test(reports_what_it_cannot_bind),
+        cmocka_unit_test(ignores_kernel_probes),
+        cmocka_unit_test(is_blocked_only_while_no_datagram_arrives),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -223,6 +223,24 @@ static void ipv6_does_not_depend_on_the_order(void **state)
     assert_memory_equal(&a[BGP_IPV6], &b[BGP_IPV6], sizeof(a[BGP_IPV6]));
 }
 
+/* A temporary address expires, so it loses even if it is the lowest, or the Node's. */
+static void never_chooses_a_temporary_address(void **state)
+{
+    static const struct choice_row rows[] = {
+        {"the lowest", "192.0.2.1", "198.18.200.1", 0, 0, NULL, "192.0.2.1", "2001:db8:2::11"},
+        {"the Node's", "192.0.2.1", "198.18.200.1", 0, 0, "2001:db8:2::10", "192.0.2.1",
+         "2001:db8:2::11"},
+    };
+    struct bgp_local_address addresses[ADDRESSES_MAX];
+    size_t count = read_host(addresses);
+
+    (void)state;
+    for (size_t i = 0; i < count; i++)
+        addresses[i].temporary = ip_eq(addresses[i].ip, ip("2001:db8:2::10"));
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+        assert_true(check_choice(&rows[i], addresses, count));
+}
+
 /* On a point-to-point link the prefix belongs to the address of the other end. */
 static void prefix_of_a_point_to_point_link(void **state)
 {
@@ -364,6 +382,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(chooses_next_hops),
         cmocka_unit_test(ipv6_does_not_depend_on_the_order),
+        cmocka_unit_test(never_chooses_a_temporary_address),
         cmocka_unit_test(prefix_of_a_point_to_point_link),
         cmocka_unit_test(link_local_ipv4_is_the_last_choice),
         cmocka_unit_test(interface_towards_the_peer_counts),
