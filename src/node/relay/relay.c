@@ -529,7 +529,7 @@ static const char *steering_obstacle(const struct relay_link *l, const struct st
         return "kube-proxy runs in IPVS mode";
     t = relay_target_of(&l->fsm, &l->round.table.peers, nodes, mono_now());
     if (t.peer == RELAY_NO_PEER && !t.keeps)
-        return "the nodes with its Pods are down, or are no verified peers for connection forwarding on the link of the IP";
+        return "the nodes with its Pods are down, or not verified as peers for connection forwarding on the link of the IP";
     return NULL;
 }
 
