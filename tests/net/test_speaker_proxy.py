@@ -3,6 +3,7 @@
 the time. A stand-in for kube-proxy answers at the healthCheckNodePort; tests/cluster has the real one."""
 import http.server
 import json
+import socket
 import subprocess
 import threading
 
@@ -23,9 +24,11 @@ class Proxy(http.server.ThreadingHTTPServer):
     """Says whether it forwards the Service to an endpoint on its node."""
     daemon_threads = True
     forwards = True
+    asked = 0
 
     class RequestHandlerClass(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
+            self.server.asked += 1
             self.send_response(200 if self.server.forwards else 503)
             self.send_header("Content-Length", "0")
             self.end_headers()
@@ -34,6 +37,7 @@ class Proxy(http.server.ThreadingHTTPServer):
             pass
 
     def __init__(self, ip, port=PORT):
+        self.address_family = socket.AF_INET6 if ":" in ip else socket.AF_INET
         super().__init__((ip, port), self.RequestHandlerClass)
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -124,6 +128,40 @@ def test_the_old_node_answers_until_the_new_one_is_served(pair):
     pair.proxies["elm"].forwards = True
     pair.until_answered("elm")
     assert elm.status()["waiting"] == []
+
+
+@pytest.mark.parametrize("has_v6_pods", [True, False])
+def test_a_dual_stack_service_also_waits_for_the_ipv6_proxy(pair, has_v6_pods):
+    """Without an IPv6 endpoint, that proxy would never agree."""
+    def place(name):
+        v6 = endpoints("web", [name] if has_v6_pods else [])
+        v6["metadata"]["name"], v6["addressType"] = "web-v6", "IPv6"
+        for endpoint in v6["endpoints"]:
+            endpoint["addresses"] = ["2001:db8:10::2"]
+        pair.put("endpointslices", endpoints("web", [name]), v6)
+
+    node_v6, service_v6 = "2001:db8::102", "2001:db8::10"
+    address(pair.net, "elm", "eth0", node_v6 + "/64")
+    with InNamespace(pair.net._name("elm")):
+        late = pair.proxies["elm-v6"] = Proxy(node_v6)
+    late.forwards = False
+    pair.put("nodes", {**node("elm"), "status": {"addresses": [{"type": "InternalIP", "address": ip} for ip in (NODES["elm"], node_v6)]}})
+    pair.put("ipaddresspools", pool("home", IP + "/32", service_v6 + "/128"))
+    pair.put("services", {**service("web", externalTrafficPolicy="Local", healthCheckNodePort=PORT, ipFamilies=["IPv4", "IPv6"],
+                                    ipFamilyPolicy="RequireDualStack"),
+                          "status": {"loadBalancer": {"ingress": [{"ip": IP}, {"ip": service_v6}]}}})
+    place("oak")
+    pair.start("--wait-for-proxy=30s")
+    pair.until_answered("oak")
+
+    place("elm")
+    if has_v6_pods:
+        until(lambda: late.asked >= 3, PATIENCE, "elm keeps asking its IPv6 proxy")
+        pair.until_answered("oak")
+        late.forwards = True
+    pair.until_answered("elm")
+    assert bool(late.asked) == has_v6_pods
+    assert not pair.wire.processes["elm"].says("proxyOverdue")
 
 
 def test_a_proxy_that_never_says_so(pair):

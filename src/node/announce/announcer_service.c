@@ -395,7 +395,7 @@ static enum handover_obstacle proxy_obstacle(const struct announcer *a, const st
         [PROXY_REFUSES] = OBSTACLE_PROXY_REFUSES,
         [PROXY_SERVES] = OBSTACLE_NONE,
     };
-    struct ip node;
+    struct ip node, second = {0};
 
     /* Without statements, the previous node does not wait for this one. */
     if (proxy_startup_may_be_late(a->proxy_startup) && handover_has_messages(a->handover))
@@ -404,7 +404,9 @@ static enum handover_obstacle proxy_obstacle(const struct announcer *a, const st
         s->protocols != 0 || resumes(a, s, verdict))
         return OBSTACLE_NONE;
     node = proxy_health_address(&a->node, verdict->ips, verdict->ip_count);
-    return obstacles[proxy_health_look(a->proxies, s, node, verdict->health_port)];
+    if (verdict->has_v6_endpoints && node.family == IP_V4)
+        second = a->node.internal_v6.family != IP_NONE ? a->node.internal_v6 : a->node.external_v6;
+    return obstacles[proxy_health_look(a->proxies, s, node, second, verdict->health_port)];
 }
 
 /* This node is elected and in the subnet of the IP, and the current owner is not. Clients probably

@@ -18,7 +18,8 @@ struct question {
     struct question *next_forgotten;
     struct proxy_health *health;
     const void *holder; /* NULL: forgotten, and freed in a later turn of the loop */
-    struct ip node;
+    struct ip node, second;
+    bool asks_second;
     uint16_t port;
     enum proxy_state state;
     unsigned tries;
@@ -63,7 +64,15 @@ static void on_response(struct evhttp_request *request, void *arg)
 
     if (q->holder == NULL)
         return;
-    q->state = status == HTTP_OK ? PROXY_SERVES : status != 0 ? PROXY_REFUSES : PROXY_SILENT;
+    if (status == HTTP_OK && !q->asks_second && q->second.family != IP_NONE) {
+        q->asks_second = true;
+        timer_soon(&q->again);
+        return;
+    }
+    if (status == 0)
+        q->state = q->asks_second ? PROXY_SERVES : PROXY_SILENT;
+    else
+        q->state = status == HTTP_OK ? PROXY_SERVES : PROXY_REFUSES;
     if (q->state != PROXY_SERVES)
         ask_later(q);
     if (q->state != before)
@@ -73,12 +82,13 @@ static void on_response(struct evhttp_request *request, void *arg)
 /* Retries later if there is no memory or socket. */
 static void ask(struct question *q)
 {
-    struct ip_text address = ip_format(q->node);
+    const struct ip ip = q->asks_second ? q->second : q->node;
     struct evhttp_request *request;
 
-    if (q->connection == NULL)
-        q->connection =
-            evhttp_connection_base_new(q->health->options.base, NULL, address.s, q->port);
+    if (q->connection != NULL)
+        evhttp_connection_free(q->connection);
+    q->connection =
+        evhttp_connection_base_new(q->health->options.base, NULL, ip_format(ip).s, q->port);
     request = q->connection != NULL ? evhttp_request_new(on_response, q) : NULL;
     if (request == NULL) {
         ask_later(q);
@@ -86,7 +96,7 @@ static void ask(struct question *q)
     }
     evhttp_connection_set_timeout(q->connection, RESPONSE_S);
     (void)evhttp_add_header(evhttp_request_get_output_headers(request), "Host",
-                            ip_format_host(q->node).s);
+                            ip_format_host(ip).s);
     (void)evhttp_add_header(evhttp_request_get_output_headers(request), "Connection", "close");
     if (evhttp_make_request(q->connection, request, EVHTTP_REQ_GET, "/healthz") < 0)
         on_response(NULL, q); /* the request was freed */
@@ -121,15 +131,16 @@ static void on_again(void *arg)
 }
 
 enum proxy_state proxy_health_look(struct proxy_health *p, const void *holder, struct ip node,
-                                   uint16_t port)
+                                   struct ip second, uint16_t port)
 {
     struct question *q = map_find(&p->questions, &holder, sizeof(holder));
 
-    if (q != NULL && ip_eq(q->node, node) && q->port == port)
+    if (q != NULL && ip_eq(q->node, node) && ip_eq(q->second, second) && q->port == port)
         return q->state;
     proxy_health_forget(p, holder);
     q = xcalloc(1, sizeof(*q));
-    *q = (struct question){.health = p, .holder = holder, .node = node, .port = port};
+    *q = (struct question){
+        .health = p, .holder = holder, .node = node, .second = second, .port = port};
     (void)map_put(&p->questions, &q->holder, sizeof(q->holder), q); /* it is new */
     timer_init(&q->again, p->options.base, LOOP_PRIORITY_USUAL, on_again, q);
     timer_soon(&q->again); /* deferred: no callback from within this call */

@@ -37,9 +37,14 @@ struct proxy_health *proxy_health_free(struct proxy_health *p); /* accepts and r
  */
 struct ip proxy_health_address(const struct node *node, const struct ip *ips, size_t count);
 
-/* The first call for a holder (a Service), or one with another address or port, starts polling. */
+/*
+ * The first call for a holder (a Service), or one with other addresses or another port, starts
+ * polling. kube-proxy updates each IP family on its own, so the address `second` is asked after
+ * `node` has agreed, unless it is unset. Silence there counts as agreement, because a proxy may
+ * listen in only one family.
+ */
 enum proxy_state proxy_health_look(struct proxy_health *p, const void *holder, struct ip node,
-                                   uint16_t port);
+                                   struct ip second, uint16_t port);
 void proxy_health_forget(struct proxy_health *p, const void *holder);
 /* Holders that wait, for `steellb status`. */
 void proxy_health_each(const struct proxy_health *p, void (*fn)(void *arg, const void *holder),

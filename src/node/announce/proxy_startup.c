@@ -78,7 +78,7 @@ static void check(void *arg)
     enum proxy_state state;
 
     do {
-        state = proxy_health_look(p->health, p, address_of(p), HEALTHZ_PORT);
+        state = proxy_health_look(p->health, p, address_of(p), (struct ip){0}, HEALTHZ_PORT);
         if (state == PROXY_ASKED)
             return;
         proxy_health_forget(p->health, p);

@@ -289,6 +289,11 @@ static void find_health_port(const struct inquiry *in, struct node_verdict *ret)
         return;
     decide_endpoints(&endpoints, in->q->world, &in->service, ENDPOINT_ANY, in->a);
     ret->is_ready_here = bitset_has(&endpoints.ready, (size_t)in->me);
+    for (size_t i = 0; i < in->service.slices.count; i++) {
+        const struct endpoint_slice *slice = &in->service.slices.items[i]->slice;
+
+        ret->has_v6_endpoints |= slice->endpoint_count > 0 && str_eq(slice->address_type, "IPv6");
+    }
 }
 
 static void choose_askers(const struct inquiry *in, struct node_verdict *ret)

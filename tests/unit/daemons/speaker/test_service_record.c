@@ -235,8 +235,8 @@ static void describe_verdict(struct text *t, const struct node_verdict *v)
         text_printf(t, " %zu:%d:%x", v->l2.candidates[i].node, v->l2.candidates[i].reason,
                     (unsigned)(v->l2.candidates[i].fitness >> 60));
     text_printf(t, "; shared %d %d %x", v->is_shared, v->is_steady, (unsigned)v->endpoints_hash);
-    text_printf(t, "; proxy %u %d %d %d", v->health_port, v->is_ready_here, v->service.is_balanced,
-                v->service.service->service.publish_not_ready_addresses);
+    text_printf(t, "; proxy %u %d %d %d %d", v->health_port, v->is_ready_here, v->has_v6_endpoints,
+                v->service.is_balanced, v->service.service->service.publish_not_ready_addresses);
     text_printf(t, "; missing %s %d %d", or_dash(v->missing), v->is_reporter,
                 v->lacks_only_endpoints);
     text_printf(t, "; probes %d %d %d %d", v->askers.nodes[0], v->askers.nodes[1],

@@ -22,7 +22,9 @@ struct fixture {
     struct event_base *base;
     struct evhttp *server;
     uint16_t port;
-    int status; /* HTTP status of its responses */
+    int status;       /* HTTP status of its responses */
+    struct ip second; /* stands for the node's address in the other family */
+    int second_status;
     unsigned asked;
     struct proxy_health *health;
     struct text changed;
@@ -31,10 +33,11 @@ struct fixture {
 static void on_request(struct evhttp_request *request, void *arg)
 {
     struct fixture *f = arg;
+    const bool is_second = str_eq(evhttp_request_get_host(request), "127.0.0.2");
 
     assert_string_equal(evhttp_request_get_uri(request), "/healthz");
     f->asked++;
-    evhttp_send_reply(request, f->status, NULL, NULL);
+    evhttp_send_reply(request, is_second ? f->second_status : f->status, NULL, NULL);
 }
 
 static void on_changed(void *arg, const void *holder)
@@ -83,7 +86,7 @@ static int tear_down(void **state)
 
 static enum proxy_state look(struct fixture *f, const char *holder)
 {
-    return proxy_health_look(f->health, holder, ip_v4(INADDR_LOOPBACK), f->port);
+    return proxy_health_look(f->health, holder, ip_v4(INADDR_LOOPBACK), f->second, f->port);
 }
 
 /* The kernel delivers on the loopback interface at once, but each step is a turn of its own. */
@@ -108,6 +111,36 @@ static void waits_for_the_rules(void **state)
     f->status = HTTP_OK;
     pass(f, 200);
     assert_string_equal(text_str(&f->changed), "web\nweb\n");
+    assert_int_equal(look(f, "web"), PROXY_SERVES);
+}
+
+static void waits_for_both_families(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(evhttp_bind_socket(f->server, "127.0.0.2", f->port), 0);
+    f->second = ip_v4(INADDR_LOOPBACK + 1);
+    for (int second_is_late = 0; second_is_late < 2; second_is_late++) {
+        f->status = second_is_late ? HTTP_OK : HTTP_SERVUNAVAIL;
+        f->second_status = second_is_late ? HTTP_SERVUNAVAIL : HTTP_OK;
+        assert_int_equal(look(f, "web"), PROXY_ASKED);
+        pass(f, 1000);
+        assert_int_equal(look(f, "web"), PROXY_REFUSES);
+        f->status = f->second_status = HTTP_OK;
+        pass(f, 200);
+        assert_int_equal(look(f, "web"), PROXY_SERVES);
+        proxy_health_forget(f->health, "web");
+    }
+}
+
+static void a_proxy_may_listen_in_only_one_family(void **state)
+{
+    struct fixture *f = *state;
+
+    f->status = HTTP_OK;
+    f->second = ip_v4(INADDR_LOOPBACK + 1);
+    assert_int_equal(look(f, "web"), PROXY_ASKED);
+    pass(f, 200);
     assert_int_equal(look(f, "web"), PROXY_SERVES);
 }
 
@@ -204,6 +237,8 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(waits_for_the_rules),
+        TEST(waits_for_both_families),
+        TEST(a_proxy_may_listen_in_only_one_family),
         TEST(a_closed_port_is_silent),
         TEST(asks_less_often_after_ten_seconds),
         TEST(another_port_is_asked_anew),
