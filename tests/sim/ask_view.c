@@ -238,9 +238,9 @@ static void make_older(json_t *condition)
 static bool is_of_older_speaker(const struct api_object *state)
 {
     const char *node = strrchr(state->name, '-');
+    const int index = node != NULL ? index_of_name(node + 1, NODES_MAX) : -1;
 
-    return node != NULL &&
-           (cluster_shape()->older & NODE_BIT(index_of_name(node + 1, NODES_MAX))) != 0;
+    return index >= 0 && (cluster_shape()->older & NODE_BIT(index)) != 0;
 }
 
 /* A real API server keeps the result when its conditions are applied, because it has another field
