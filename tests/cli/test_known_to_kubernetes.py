@@ -66,10 +66,10 @@ def test_a_long_event_keeps_its_cause(cluster):
 
 
 @pytest.mark.parametrize(("reason", "message", "status"), [
-    ("Unhealthy", "Startup probe failed", {"started": True}),
-    ("FailedMount", "secret not found", {"lastState": {"terminated": {"exitCode": 1, "startedAt": ago(200)}}})])
+    ("Unhealthy", "Startup probe failed", lambda: {"started": True}),
+    ("FailedMount", "secret not found", lambda: {"lastState": {"terminated": {"exitCode": 1, "startedAt": ago(200)}}})])
 def test_a_step_that_has_succeeded_since_is_not_quoted(cluster, reason, message, status):
-    failing_pod(cluster, **status)
+    failing_pod(cluster, **status())  # its times must not date from the collection of the tests
     event(cluster, message, 500, reason)
     event(cluster, "Back-off restarting failed container", 5, "BackOff")
     assert "Back-off" in printed(cluster)[3]
