@@ -196,6 +196,8 @@ def judge(kubectl, binary, tmp_path):
                 config.write_text(config.read_text().replace('"certificate-authority": "ca.crt"', '"extensions": []'))
                 store.write_bytes(as_system_store(store.read_bytes()))
                 env = {"SSL_CERT_FILE": str(store), "SSL_CERT_DIR": str(tmp_path / "none")}
+            if any(POLICY_REQUIRED in cert.more and POLICY not in cert.more for cert in chain.certs.values()):
+                env["ASAN_OPTIONS"] = os.environ["ASAN_OPTIONS"] + ":detect_leaks=0"  # OpenSSL's policy_cache_new() leaks that constraint
             try:
                 return refusal(api, [kubectl, "get", "--raw", "/version"], env), refusal(api, [binary, "status", "--cluster"], env)
             finally:
