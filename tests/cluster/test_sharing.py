@@ -224,8 +224,11 @@ def test_a_rollout_breaks_no_connection(apart):
         apart.until_served("mail", "elm")
         check("elm")
     apart.place("mail", "fir", terminating=["elm"])  # its old Pod keeps the open connections
-    # Each datagram must get an answer. With BGP, a flow may stay with the old Pod.
-    until(lambda: [talk(s)[0] for s in flows][:2] == ["fir", "fir"], PATIENCE, "the flows of the Layer 2 IPs move")
+
+    def layer_2_flows():  # each datagram must get an answer, but with BGP a flow may stay with the old Pod
+        return {node for ip, node in zip(VIPS, [talk(s)[0] for s in flows], strict=True) if ip in POOLS["lan"]}
+    until(lambda: layer_2_flows() and all(talk(apart.open(ip, "mail"))[0] == "fir" for ip in POOLS["lan"]), PATIENCE, "new connections")
+    until(lambda: layer_2_flows() == {"fir"}, 3, "the open flows follow the new connections")
     apart.place("mail", "fir")
     until_flows_reach(flows, "fir")
     apart.until_served("mail", "fir")
