@@ -39,9 +39,9 @@ struct ip proxy_health_address(const struct node *node, const struct ip *ips, si
 
 /*
  * The first call for a holder (a Service), or one with other addresses or another port, starts
- * polling. kube-proxy updates each IP family on its own, so the address `second` is asked after
- * `node` has agreed, unless it is unset. Silence there counts as agreement, because a proxy may
- * listen in only one family.
+ * polling. kube-proxy writes the rules of each IP family separately, so once `node` has returned
+ * 200, the speaker polls `second` too, if that is set. No response from `second` counts as
+ * PROXY_SERVES, because a proxy may listen in only one family.
  */
 enum proxy_state proxy_health_look(struct proxy_health *p, const void *holder, struct ip node,
                                    struct ip second, uint16_t port);

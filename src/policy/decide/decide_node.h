@@ -97,7 +97,7 @@ struct node_verdict {
     /* With policy Local, the health check port of the node's proxy for the Service; 0: none. */
     uint16_t health_port;
     bool is_ready_here;    /* it may announce, and has a ready endpoint */
-    bool has_v6_endpoints; /* on any node; without one, the proxy for IPv6 never agrees */
+    bool has_v6_endpoints; /* on any node; without one, kube-proxy always returns 503 for IPv6 */
 
     /* Why no node announces the Service or one of its IPs, or NULL. */
     const char *missing;
