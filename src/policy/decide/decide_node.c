@@ -7,6 +7,7 @@
 #include "decide/decide_int.h"
 #include "decide/decide_sharing.h"
 #include "decide/ranking.h"
+#include "model/endpoint.h"
 #include "model/problem.h"
 
 #include <string.h>
@@ -289,11 +290,7 @@ static void find_health_port(const struct inquiry *in, struct node_verdict *ret)
         return;
     decide_endpoints(&endpoints, in->q->world, &in->service, ENDPOINT_ANY, in->a);
     ret->is_ready_here = bitset_has(&endpoints.ready, (size_t)in->me);
-    for (size_t i = 0; i < in->service.slices.count; i++) {
-        const struct endpoint_slice *slice = &in->service.slices.items[i]->slice;
-
-        ret->has_v6_endpoints |= slice->endpoint_count > 0 && str_eq(slice->address_type, "IPv6");
-    }
+    ret->has_v6_endpoints = endpoint_find_on(in->service.slices, NULL, IP_V6, NULL) != NULL;
 }
 
 static void choose_askers(const struct inquiry *in, struct node_verdict *ret)
