@@ -93,6 +93,7 @@ def run_side(side: str, folder: str, options: argparse.Namespace, pipe: Pipe) ->
         cluster.install(SIDES[side])
         site.add_services()
         client = clients_of(site, options.clients)
+        site.long_flows = client.long_flows
         if side == "defaults":
             client.describe = site.state.describe
         events = Events(site, client, roles, options.seed, forwards=side == "defaults")

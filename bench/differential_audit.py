@@ -9,7 +9,7 @@ from clients_cluster import PROXY_S, is_running, wait
 from clients_meter import say
 from differential_client import Client
 from differential_site import Site
-from differential_verdict import OPEN, Breach, Death, Flow, broken_promises, leftovers
+from differential_verdict import OPEN, Breach, Death, Flow, broken_promises, leftovers, only_seems_closed
 
 FORGOTTEN_S = 35  # after the last close
 POLL_S = 3
@@ -82,9 +82,11 @@ class Audit:
         others = [other for other in self.cluster.nodes if other != node]
         before, failures = sum(self.state.count(other, "adopted") for other in others), len(self.client.failures)
         unprotected = self.state.count(node, "unprotected")
-        own = {entry.flow: entry.translated for entry in self.state.entries(node) if entry.state in OPEN}
-        at_pods = {entry.flow for entry in self.state.entries(*others)
-                   if entry.flow[0] == self.site.network.node_ips[node] and entry.state not in ("TIME_WAIT", "CLOSE")}
+        live = self.client.long_flows()
+        own = {entry.flow: entry.translated for entry in self.state.entries(node) if entry.state in OPEN or only_seems_closed(entry, live)}
+        live_at_pods = {own[flow] for flow in own.keys() & live}
+        at_pods = {entry.flow for entry in self.state.entries(*others) if entry.flow[0] == self.site.network.node_ips[node]
+                   and (entry.state not in ("TIME_WAIT", "CLOSE") or only_seems_closed(entry, live_at_pods))}
         yield
         lost = {failure.flow for failure in self.client.failures[failures:] if failure.was_established} & own.keys()
         adopted = sum(self.state.count(other, "adopted") for other in others) - before

@@ -6,12 +6,13 @@ import itertools
 import json
 import signal
 import subprocess
+import typing
 
 from clients_cluster import Cluster, service_name, wait
 from clients_results import COLUMNS
 from clients_traffic import PORT
 from differential_state import State
-from differential_verdict import Flow
+from differential_verdict import Flow, only_seems_closed
 from lab import lan, netns
 from lab.kubelets import PODS, PODS6
 from lab.objects import l2_advertisement, pool, service
@@ -37,6 +38,7 @@ class Site:
         self.cluster, self.network, self.net = cluster, cluster.network, cluster.lab.net
         network, is_ipv6 = self.network, self.network.is_ipv6
         self.serial = itertools.count(1)
+        self.long_flows: typing.Callable[[], set[Flow]] = set  # that the clients have open
         self.gateways = network.host(6), network.host(7)  # both are the clients' host
         remote = [f"2001:db8:c::{i}" if is_ipv6 else f"203.0.113.{i}" for i in range(1, 18)]
         local = [network.host(i) for i in range(20, 26)]
@@ -110,7 +112,9 @@ class Site:
 
     def entering_through(self, node: str, only_to_own_pods: bool = False) -> set[Flow]:
         """The connections whose NAT state is on this node. One that is not masqueraded always leads to a Pod of the node."""
-        return {entry.flow for entry in self.state.entries(node) if entry.state not in ("SYN_SENT", "TIME_WAIT", "CLOSE")
+        live = self.long_flows()
+        return {entry.flow for entry in self.state.entries(node)
+                if (entry.state not in ("SYN_SENT", "TIME_WAIT", "CLOSE") or only_seems_closed(entry, live))
                 and (not only_to_own_pods or entry.translated[0] == entry.flow[0] or self._has_pod(node, entry.translated[2]))}
 
     def beyond_the_dmz(self, node: str) -> set[Flow]:

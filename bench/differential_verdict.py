@@ -118,6 +118,11 @@ def needed_forwarding(failures: list[Failure], strays: set[Flow], own: set[Flow]
     return {failure.flow for failure in failures} & (strays - own)
 
 
+def only_seems_closed(entry: Entry, live: set[Flow]) -> bool:
+    """Conntrack takes a retransmitted FIN for that of the other side, so a half-closed connection can have the state of a closed one."""
+    return entry.state in ("LAST_ACK", "TIME_WAIT") and entry.flow in live
+
+
 def is_left_by_linux(entry: Entry) -> bool:
     """Without any speaker, conntrack keeps an entry for five minutes after a stray ACK, or after a reset that it doubts. The second case
     counts only for a connection to its entry node's own Pod, which is never adopted."""

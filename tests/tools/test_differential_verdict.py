@@ -21,6 +21,7 @@ from differential_verdict import (
     faults,
     leftovers,
     needed_forwarding,
+    only_seems_closed,
 )
 
 RESET = Failure("BGP, Local", REUSING, Harm.BROKE, ("203.0.113.1", 20000, "198.51.100.2"), False, "")
@@ -103,6 +104,13 @@ def test_the_status_must_not_promise_more_than_survives():
     assert "protected" in breach.reason
     [breach] = broken_promises(dataclasses.replace(true, adopted=21))
     assert "kept" in breach.reason
+
+
+@pytest.mark.parametrize(("state", "is_open"), [("LAST_ACK", True), ("TIME_WAIT", True), ("CLOSE", False), ("SYN_SENT", False)])
+def test_a_retransmitted_fin_does_not_close_a_connection_that_its_client_still_has(state, is_open):
+    entry = Entry("oak", state, RESET.flow, RESET.flow)
+    assert only_seems_closed(entry, {RESET.flow}) == is_open
+    assert not only_seems_closed(entry, set())
 
 
 def test_an_earlier_socket_can_turn_an_allowed_reset_into_a_hang():
