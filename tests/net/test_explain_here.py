@@ -130,6 +130,22 @@ def test_a_node_drops_the_clients_of_a_local_service(desk, has_exec, health, cau
     assert ("is not healthy" in done.json["summary"]["evidence"]) == ((health or {}).get("serviceProxyHealthy") is False)
 
 
+def test_it_waits_for_a_dead_node_only_once(desk):
+    """Three tests need the announcing node: whether it waits for its proxy, and its connections to the Pods and to the Service."""
+    found = {"address": VIP, "port": 80, "cause": "silent", "text": "RESULT", "tried": 8, "passed": 0,
+             "problem": ["node-drops", "oak", VIP], "edges": [{"hop": "proxy", "node": "oak", "tried": 8, "passed": 0}]}
+    desk.cluster.service(nodes=["oak"], externalTrafficPolicy="Local", healthCheckNodePort=HEALTH_PORT)
+    remove(desk.cluster, "servicel2statuses")
+    desk.cluster.announce("oak")
+    for name in IPS:
+        desk.cluster.report(name, "silent" if name == "elm" else None, finding=found)
+    calls = desk.folder / "calls"
+    desk.kubectl(f"""echo "$*" >> {calls}
+                     case "$*" in *speaker-oak*) exec /bin/sleep 60;; *--hops*) echo '{json.dumps(found)}';; esac""")
+    assert desk.ask("explain", "web").returncode == 1
+    assert calls.read_text().count("speaker-oak") == 1 and "--hops" in calls.read_text()
+
+
 def route_to_elm(desk, ip, policy="Local"):
     """Only elm announces the IP, by BGP. The mock hop test succeeds, and sees no client."""
     api = desk.cluster.api

@@ -256,19 +256,20 @@ static json_t *history_of(const struct input *in, const struct object *service,
 }
 
 static void examine(struct plan_steps *ret, const struct question *q, const struct input *in,
-                    const struct object *service, const struct cli_options *o)
+                    const struct object *service, const struct cli_options *o,
+                    struct explain_exec *exec)
 {
     plan_explain(ret, in->plan, service);
     add_sent(ret, in->plan, o->control_socket);
     if (in == &q->below) /* the cluster itself, without files of -f */
-        explain_asked(ret, in->plan, &o->access);
+        explain_asked(ret, in->plan, exec);
 }
 
 /* Of the Services that share an address, the first one that fails is shown, or else the first one.
  * The verdicts of the others go to stderr. */
 static void examine_sharers(struct plan_steps *shown, const struct object **service,
                             const struct question *q, const struct input *in,
-                            const struct cli_options *o, uint16_t port)
+                            const struct cli_options *o, uint16_t port, struct explain_exec *exec)
 {
     const struct object *other;
     size_t at = 0;
@@ -279,7 +280,7 @@ static void examine_sharers(struct plan_steps *shown, const struct object **serv
     while ((other = next_by_address(in->plan, ip, port, &at)) != NULL) {
         CLEANUP(plan_steps_done) struct plan_steps h = {0};
 
-        examine(&h, q, in, other, o);
+        examine(&h, q, in, other, o, exec);
         if (plan_steps_fail(&h) && !plan_steps_fail(shown)) {
             const struct plan_steps first = *shown;
 
@@ -310,6 +311,7 @@ static int explain_in(const struct question *q, const struct input *in, const st
 {
     const struct object *service = find(in, service_namespace(q, in, o), o->service, port);
     CLEANUP(plan_steps_done) struct plan_steps h = {0};
+    struct explain_exec exec = {.access = &o->access};
     json_t *history;
 
     if (service == NULL)
@@ -318,8 +320,9 @@ static int explain_in(const struct question *q, const struct input *in, const st
         unknown_port(service, port);
         return CLI_UNREADABLE;
     }
-    examine(&h, q, in, service, o);
-    examine_sharers(&h, &service, q, in, o, port);
+    examine(&h, q, in, service, o, &exec);
+    examine_sharers(&h, &service, q, in, o, port, &exec);
+    map_done(&exec.late);
     history = o->history ? history_of(in, service, o) : NULL;
     if (o->json)
         explain_print_json(&h, &service->meta, history);

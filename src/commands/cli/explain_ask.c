@@ -4,7 +4,6 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "cli/explain_hops.h"
-#include "cli/pod_exec.h"
 #include "cli/status_speaker.h"
 #include "decide/decide_asker.h"
 #include "diagnose/plan_answers.h"
@@ -153,7 +152,7 @@ static bool is_announcer(const struct plan *plan, int service, size_t node)
 }
 
 /* Speakers of builds before 0.2.0 do not support this request, and never wait for the proxy. */
-static void add_if_waiting(struct plan_steps *h, struct pod_exec *run, const char *node,
+static void add_if_waiting(struct plan_steps *h, struct explain_exec *exec, struct explain_run *run,
                            const char *service)
 {
     CLEANUP(err_done) struct err err = {0};
@@ -162,7 +161,7 @@ static void add_if_waiting(struct plan_steps *h, struct pod_exec *run, const cha
     json_t *waiting;
     size_t i;
 
-    if (pod_exec_end(run, &output, &err) < 0)
+    if (explain_exec_end(exec, run, &output, &err) < 0)
         return;
     waiting = json_loadb(output.chars, output.len, 0, NULL);
     json_array_foreach(waiting, i, name)
@@ -170,20 +169,20 @@ static void add_if_waiting(struct plan_steps *h, struct pod_exec *run, const cha
         if (!str_eq(json_string_value(name), service))
             continue;
         plan_step_add(h, "proxy", MARK_ATTENTION,
-                      "%s waits for the proxy: it does not forward the Service yet", node);
-        h->evidence.waiting = PROBLEM(h->arena, PROXY_NOT_FORWARDING, node);
+                      "%s waits for the proxy: it does not forward the Service yet", run->node);
+        h->evidence.waiting = PROBLEM(h->arena, PROXY_NOT_FORWARDING, run->node);
         plan_steps_conclude(h);
     }
     json_decref(waiting);
 }
 
 static void explain_waiting(struct plan_steps *h, const struct plan *plan,
-                            const struct cluster_access *access)
+                            struct explain_exec *exec)
 {
     static const char *const words[] = {"status", "waiting", "--output=json"};
     CLEANUP(arena_freep) struct arena *a = arena_new();
-    const char *nodes[NODES_ASKED], *service;
-    struct pod_exec runs[NODES_ASKED];
+    const char *service;
+    struct explain_run runs[NODES_ASKED];
     const struct object *o;
     size_t count = 0;
 
@@ -198,13 +197,11 @@ static void explain_waiting(struct plan_steps *h, const struct plan *plan,
         const struct object *pod =
             is_announcer(plan, h->service, i) ? pod_exec_find(plan->store, node) : NULL;
 
-        if (pod == NULL)
-            continue;
-        nodes[count] = node;
-        pod_exec_begin(&runs[count++], pod_exec_argv(pod, access, words, ARRAY_SIZE(words), a));
+        if (pod != NULL)
+            explain_exec_begin(&runs[count++], exec, pod, words, ARRAY_SIZE(words));
     }
     for (size_t i = 0; i < count; i++)
-        add_if_waiting(h, &runs[i], nodes[i], service);
+        add_if_waiting(h, exec, &runs[i], service);
 }
 
 /* --- probing the addresses --- */
@@ -218,7 +215,7 @@ struct probing {
     struct plan_steps *steps;
     unsigned hop_tests;
     const struct plan *plan;
-    const struct cluster_access *access;
+    struct explain_exec *exec;
     struct arena *arena;
     struct port_list unused; /* of the IP that is being probed */
     struct answer_sources sources;
@@ -409,6 +406,7 @@ static int probe_from(struct probing *p, const struct asker *asker, size_t servi
     size_t count = decide_asked_ports(ports, &p->plan->services[service].service->service);
     CLEANUP(text_done) struct text output = {0};
     const struct object *pod = pod_exec_find(p->plan->store, asker->node);
+    struct explain_run run;
     json_t *answers;
     int r;
 
@@ -417,7 +415,8 @@ static int probe_from(struct probing *p, const struct asker *asker, size_t servi
     count += count == 0;
     for (size_t i = 0; i < count; i++)
         words[2 + i] = target(ip, ports[i], p->arena);
-    r = pod_exec_read(&output, pod_exec_argv(pod, p->access, words, count + 2, p->arena), err);
+    explain_exec_begin(&run, p->exec, pod, words, count + 2);
+    r = explain_exec_end(p->exec, &run, &output, err);
     if (r < 0)
         return r;
     answers = json_loadb(output.chars, output.len, 0, NULL);
@@ -472,25 +471,24 @@ static void probe_part(struct probing *p, size_t service)
                 arena_printf(p->arena, "No probe could be started there: %s", err_text(&err));
         note_unused(p, s->addrs[i]);
         if (p->hop_tests++ < HOP_TESTS_MAX)
-            explain_hops(p->steps, p->plan, service, p->access, &p->unused, result, &err);
+            explain_hops(p->steps, p->plan, service, p->exec, &p->unused, result, &err);
         p->sources.probed_count += result->finding.cause != CAUSE_NOT_PROBED;
     }
 }
 
-void explain_asked(struct plan_steps *h, const struct plan *plan,
-                   const struct cluster_access *access)
+void explain_asked(struct plan_steps *h, const struct plan *plan, struct explain_exec *exec)
 {
     struct witnessed results[SERVICE_PARTS_MAX * ADDRESSES_OF_PART];
     struct probing p = {
         .steps = h,
         .plan = plan,
-        .access = access,
+        .exec = exec,
         .arena = h->arena,
         .sources = {.probed = results, .now_s = time(NULL)},
         .results = results,
     };
 
-    explain_waiting(h, plan, access);
+    explain_waiting(h, plan, exec);
     if (h->service < 0)
         return;
     for (size_t i = (size_t)h->service; h->announced && plan->cfg != NULL && i < plan->count;

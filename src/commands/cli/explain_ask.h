@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "cli/cli.h"
+#include "cli/explain_exec.h"
 #include "diagnose/plan_explain.h"
 
 /* The routes that the speaker at that socket sends. -errno with `err` if none answers there. */
@@ -17,8 +18,7 @@ NODISCARD int explain_sent(struct plan_steps *h, const struct decide_service *s,
  * (announce/proxy_health.h). Then probes each TCP port of each address from the speaker that does
  * so periodically (monitor/monitor.h). Where that is not allowed, its last results stand in.
  */
-void explain_asked(struct plan_steps *h, const struct plan *plan,
-                   const struct cluster_access *access);
+void explain_asked(struct plan_steps *h, const struct plan *plan, struct explain_exec *exec);
 
 /* Without a cluster: adds what the speaker on this machine knows of whether the addresses answer.
  */

@@ -2,7 +2,6 @@
 #include "cli/explain_hops.h"
 
 #include "cli/own_connection.h"
-#include "cli/pod_exec.h"
 #include "cli/tcp_connect.h"
 #include "decide/decide_asker.h"
 #include "diagnose/plan_answers.h"
@@ -27,7 +26,7 @@ struct testing {
     struct ip_evidence *at; /* about the IP that is tested */
     const struct plan *plan;
     const struct decide_service *service;
-    const struct cluster_access *access;
+    struct explain_exec *exec;
     struct arena *arena;
     struct tcp_attempt targets[DECIDE_PORTS_MAX]; /* the Service IP with the ports to test */
     size_t target_count;
@@ -36,7 +35,7 @@ struct testing {
 
 /* --- `steellb probe` in the Pod of a speaker --- */
 
-static bool begin_probe(struct pod_exec *ret, const struct testing *t, const char *node,
+static bool begin_probe(struct explain_run *ret, const struct testing *t, const char *node,
                         const char *option, const struct tcp_attempt *targets, size_t count)
 {
     const char *words[DECIDE_PORTS_MAX + 3] = {"probe", option, "--output=json"};
@@ -47,23 +46,23 @@ static bool begin_probe(struct pod_exec *ret, const struct testing *t, const cha
     for (size_t i = 0; i < count; i++)
         words[3 + i] =
             arena_printf(t->arena, "%s:%u", ip_format_host(targets[i].ip).s, targets[i].port);
-    pod_exec_begin(ret, pod_exec_argv(pod, t->access, words, count + 3, t->arena));
+    explain_exec_begin(ret, t->exec, pod, words, count + 3);
     return true;
 }
 
 /* NULL after an error, as from a speaker of a build before 0.2.0. */
-static json_t *end_probe(const struct testing *t, struct pod_exec *run)
+static json_t *end_probe(const struct testing *t, struct explain_run *run)
 {
     CLEANUP(text_done) struct text output = {0};
 
-    return pod_exec_end(run, &output, t->exec_error) < 0
+    return explain_exec_end(t->exec, run, &output, t->exec_error) < 0
                ? NULL
                : json_loadb(output.chars, output.len, 0, NULL);
 }
 
 /* --- through the Service IP --- */
 
-static bool end_hops(struct finding *ret, const struct testing *t, struct pod_exec *run)
+static bool end_hops(struct finding *ret, const struct testing *t, struct explain_run *run)
 {
     json_t *reply = end_probe(t, run);
     bool is_valid = finding_decode(ret, reply, t->arena);
@@ -99,14 +98,14 @@ static int weight_of(const struct finding *f)
 static bool test_hops(struct finding *ret, struct testing *t, const char *const nodes[2],
                       const struct own_connection *own)
 {
-    struct pod_exec runs[2];
+    struct explain_run runs[2];
     size_t count = 0;
     bool has_result = false;
 
     for (size_t i = 0; i < ARRAY_SIZE(runs); i++)
         count += begin_probe(&runs[count], t, nodes[i], "--hops", t->targets, t->target_count);
     if (own != NULL && count > 0)
-        own_connection_repeat(own, runs[0].out);
+        own_connection_repeat(own, runs[0].exec.out);
     for (size_t i = 0; i < count; i++) {
         struct finding f;
 
@@ -371,7 +370,7 @@ static struct pod_results connect_to_pods(const struct testing *t, const char *n
 {
     struct tcp_attempt targets[POD_PORTS_MAX] = {0};
     struct pod_results r = {0};
-    struct pod_exec run;
+    struct explain_run run;
     json_t *reply;
 
     for (size_t i = 0; i < count; i++)
@@ -644,7 +643,7 @@ static void test_alone(const struct testing *t, size_t service, const struct fin
 }
 
 void explain_hops(struct plan_steps *h, const struct plan *plan, size_t service,
-                  const struct cluster_access *access, const struct port_list *unused,
+                  struct explain_exec *exec, const struct port_list *unused,
                   struct witnessed *result, const struct err *probe_error)
 {
     CLEANUP(err_done) struct err exec_error = {0};
@@ -652,7 +651,7 @@ void explain_hops(struct plan_steps *h, const struct plan *plan, size_t service,
                         .at = plan_ip_evidence(h, result->finding.ip),
                         .plan = plan,
                         .service = &plan->services[service],
-                        .access = access,
+                        .exec = exec,
                         .arena = h->arena,
                         .exec_error = &exec_error};
     struct finding *f = &result->finding, hops;

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/err.h"
-#include "cli/cluster_access.h"
+#include "cli/explain_exec.h"
 #include "decide/decide_asker.h"
 #include "diagnose/plan_steps.h"
 
@@ -19,5 +19,5 @@ struct port_list {
  * `probe_error` is not set if that probe ran. If the speakers cannot be asked, this machine still
  * connects. */
 void explain_hops(struct plan_steps *h, const struct plan *plan, size_t service,
-                  const struct cluster_access *access, const struct port_list *unused,
+                  struct explain_exec *exec, const struct port_list *unused,
                   struct witnessed *result, const struct err *probe_error);

@@ -151,12 +151,11 @@ int explain_asked_here(struct plan_steps *h, const struct plan *plan, const char
     return only_files(err);
 }
 
-void explain_asked(struct plan_steps *h, const struct plan *plan,
-                   const struct cluster_access *access)
+void explain_asked(struct plan_steps *h, const struct plan *plan, struct explain_exec *exec)
 {
     (void)h;
     (void)plan;
-    (void)access;
+    (void)exec;
 }
 
 json_t *status_history_here(const char *control_socket, const char *service, struct err *err)

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/explain_exec.h"
+
+#include "base/mem.h"
+
+#include <errno.h>
+
+void explain_exec_begin(struct explain_run *ret, const struct explain_exec *x,
+                        const struct object *pod, const char *const *words, size_t count)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+
+    *ret = (struct explain_run){.exec.out = -1};
+    if (map_find_str(&x->late, pod->pod.node) != NULL)
+        return;
+    ret->node = pod->pod.node;
+    pod_exec_begin(&ret->exec, pod_exec_argv(pod, x->access, words, count, a));
+}
+
+int explain_exec_end(struct explain_exec *x, struct explain_run *run, struct text *ret,
+                     struct err *err)
+{
+    int r;
+
+    if (run->node == NULL)
+        return err_set(err, -ETIMEDOUT, POD_EXEC_LATE);
+    r = pod_exec_end(&run->exec, ret, err);
+    if (r == -ETIMEDOUT)
+        map_put_str(&x->late, run->node, x);
+    return r;
+}
