@@ -19,6 +19,7 @@ struct admission_set {
     unsigned kinds;        /* 1u << kind, of the kinds to check */
     unsigned watched_kinds;
     bool pools_await_advs;  /* do not warn about a pool without advertisement */
+    bool advs_await_pools;  /* nor about advertisements while there is no pool at all */
     bool completes_upgrade; /* check what the daemons use (config/config_upgrade.h) */
 };
 
@@ -123,6 +124,7 @@ static struct snapshot *build(const struct admission_set *set, bool for_advice,
     struct snapshot *snapshot;
 
     in.pools_await_advs = set->pools_await_advs;
+    in.advs_await_pools = set->advs_await_pools;
     if (set->completes_upgrade)
         (void)config_upgrade_complete(&in, set->kinds, store_list(set->store, OBJ_SERVICE), arena);
     reset_all(arena, &in.peers, for_advice);
@@ -382,6 +384,7 @@ static void find_faults(struct findings *ret, const struct admission_world *worl
         .kinds = needs.rule | SET(kind),
         .watched_kinds = needs.watched,
         .pools_await_advs = kind == OBJ_IP_ADDRESS_POOL && q->operation == ADMISSION_CREATE,
+        .advs_await_pools = q->operation == ADMISSION_CREATE,
     };
 
     admission_set_faults(&ret->faults, &set);

@@ -22,6 +22,7 @@ struct config_input {
     struct object_list services;              /* all, if there are Gateways */
     const struct unrendered_list *unrendered; /* what files have beside the objects, or NULL */
     bool pools_await_advs;                    /* do not warn about pools without advertisement */
+    bool advs_await_pools;                    /* nor about advertisements before the first pool */
     bool blames_newer_pool;                   /* for an overlap; otherwise the names decide */
 };
 

@@ -77,20 +77,21 @@ static struct bitset pools_reached(struct subject *s, const struct string_list *
                                    const struct selector_list *selectors)
 {
     struct bitset set = bitset_new(s->b->scratch, s->b->pool_count);
+    const bool awaits_pool = s->b->in.advs_await_pools && s->b->pool_count == 0;
 
     if (names->count == 0 && selectors->count == 0) {
         for (size_t i = 0; i < s->b->pool_count; i++)
             reach(s->b, &set, i);
     }
-    for (size_t i = 0; i < names->count; i++)
+    for (size_t i = 0; i < names->count && !awaits_pool; i++)
         reach_by_name(s, &set, names->items[i]);
     for (size_t i = 0; i < selectors->count; i++) {
-        if (config_check_selector(s, SELECTS_ADV_POOLS, &selectors->items[i]))
-            reach_by_selector(s, &set, &selectors->items[i]);
-        else
+        if (!config_check_selector(s, SELECTS_ADV_POOLS, &selectors->items[i]))
             s->b->is_reach_unknown = true;
+        else if (!awaits_pool)
+            reach_by_selector(s, &set, &selectors->items[i]);
     }
-    if (bitset_is_empty(&set) && !s->b->is_reach_unknown)
+    if (bitset_is_empty(&set) && !s->b->is_reach_unknown && !awaits_pool)
         subject_warn(s, "this advertisement reaches no IPAddressPool and announces nothing: %s",
                      s->b->pool_count == 0
                          ? "create a pool"

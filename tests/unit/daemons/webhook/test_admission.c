@@ -168,6 +168,13 @@ static const struct row {
         "\nparsing address pool a: invalid CIDR '192.0.2.9-192.0.2.1' in po"},
     {"a pool whose advertisement comes later", "", "CREATE",
      "pool a {'addresses':['192.0.2.0/25']}", YES},
+    {"an advertisement that comes before the first pool", "", "CREATE", "l2 b {}", YES},
+    {"an advertisement that names and selects the first pool", "", "CREATE",
+     "bgp b {'ipAddressPools':['a'],'ipAddressPoolSelectors':[{'matchLabels':{'a':'b'}}]}", YES},
+    {"a new advertisement that misses the existing pool", AN_L2 A_POOL, "CREATE",
+     "l2 b {'ipAddressPools':['b']}",
+     YES "\nipAddressPools names 'b', and there is no such IPAddressPool: cr"
+         "\nthis advertisement reaches no IPAddressPool and announces nothin"},
     {"an advertisement that leaves a pool", A_POOL "l2 b {}", "UPDATE",
      "l2 b {'ipAddressPools':['b']}",
      YES "\nipAddressPools names 'b', and there is no such IPAddressPool: cr"
