@@ -120,8 +120,13 @@ def test_refused_hold_time(net, daemon):
 @daemons
 def test_a_hundred_peers(net, daemon):
     """A busy FRR may send some OPENs too late for the first sessions, but they then decide the next ones."""
-    def until_sessions(number):
-        until(lambda: [(p["established"], p["prefixesSent"]) for p in s.bgp().values()] == [(number, 1)] * 100, PATIENCE, step=0.5)
+    def until_sessions(earlier):
+        until(lambda: sum(p["established"] > earlier.get(name, 0) and p["prefixesSent"] == 1 for name, p in s.bgp().items()) == 100,
+              PATIENCE, step=0.5)
+
+    def ended_by_frr(ours):
+        """When FRR starts a passive peer, it queues a failed dial. That event ends a session that is established meanwhile."""
+        return log.count(f" {ours} [FSM] TCP_connection_open_failed (Established->Clearing)")
 
     if daemon.missing():
         pytest.skip(daemon.missing())
@@ -129,16 +134,20 @@ def test_a_hundred_peers(net, daemon):
     pairs = [(f"198.51.100.{i}", f"198.51.100.{100 + i}") for i in range(1, 101)]
     for k, ns in enumerate(("speaker", "router")):
         net.run(ns, "ip", "-batch", "-", stdin="".join(f"address add {pair[k]}/24 dev eth0\n" for pair in pairs))
-    router = daemon(net, "router", PEER_AS, ROUTER, [to_speaker(ours, passive=True, source=theirs) for ours, theirs in pairs]).start()
+    router = daemon(net, "router", PEER_AS, ROUTER, [to_speaker(ours, passive=True, source=theirs) for ours, theirs in pairs],
+                    **({"lines": ["debug bgp neighbor-events"]} if daemon is Frr else {})).start()
     peers = [bgp_peer(f"router{i}", theirs, sourceAddress=ours) for i, (ours, theirs) in enumerate(pairs)]
     with speaker(net, *peers, *announced(WEB4)) as s:
-        until_sessions(number := 1)
+        until_sessions({})
         if daemon is Frr:
             assert all(p["holdSeconds"] == 9 or p["keepsDeadNodeSeconds"] == 90 for p in s.bgp().values())
+            before = {name: p["established"] for name, p in s.bgp().items()}
             router.clear()
-            until_sessions(number := 2)
+            until_sessions(before)
         until(lambda: min(p["sinceSeconds"] for p in s.bgp().values()) > 10, PATIENCE, "a hold time", step=1)
-        assert {(p["state"], p["established"], p["holdSeconds"]) for p in s.bgp().values()} == {("Established", number, HOLDS[daemon])}
+        sessions, log, number = s.bgp(), router.log(), 2 if daemon is Frr else 1
+        assert {(p["state"], p["holdSeconds"]) for p in sessions.values()} == {("Established", HOLDS[daemon])}
+        assert not [ours for i, (ours, _) in enumerate(pairs) if sessions[f"router{i}"]["established"] > number + ended_by_frr(ours)]
 
 
 # --- recovery ---
