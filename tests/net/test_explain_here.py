@@ -142,7 +142,8 @@ def test_it_waits_for_a_dead_node_only_once(desk):
     calls = desk.folder / "calls"
     desk.kubectl(f"""echo "$*" >> {calls}
                      case "$*" in *speaker-oak*) exec /bin/sleep 60;; *--hops*) echo '{json.dumps(found)}';; esac""")
-    assert desk.ask("explain", "web").returncode == 1
+    done = desk.ask("explain", "web")
+    assert done.returncode == 1 and "did not run, because `kubectl exec` timed out on oak" in done.stdout
     assert calls.read_text().count("speaker-oak") == 1 and "--hops" in calls.read_text()
 
 

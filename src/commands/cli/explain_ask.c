@@ -476,6 +476,22 @@ static void probe_part(struct probing *p, size_t service)
     }
 }
 
+/* The cluster may not know yet that such a node is down, so this can be the only sign of it. */
+static void note_late_nodes(struct plan_steps *h, const struct explain_exec *exec)
+{
+    CLEANUP(text_done) struct text nodes = {0};
+
+    MAP_EACH (&exec->late, e)
+        text_printf(&nodes, "%s%s", nodes.len > 0 ? " and " : "", (const char *)e->key);
+    if (nodes.len == 0 || h->skipped != NULL)
+        return;
+    h->skipped = arena_printf(
+        h->arena,
+        "Some tests did not run, because `kubectl exec` timed out on %s, which may be down",
+        text_str(&nodes));
+    plan_step_add(h, "hop", MARK_UNKNOWN, "%s", h->skipped);
+}
+
 void explain_asked(struct plan_steps *h, const struct plan *plan, struct explain_exec *exec)
 {
     struct witnessed results[SERVICE_PARTS_MAX * ADDRESSES_OF_PART];
@@ -494,5 +510,6 @@ void explain_asked(struct plan_steps *h, const struct plan *plan, struct explain
     for (size_t i = (size_t)h->service; h->announced && plan->cfg != NULL && i < plan->count;
          i = plan_explained_after(h, plan, i))
         probe_part(&p, i);
+    note_late_nodes(h, exec);
     plan_explain_answers(h, plan, &p.sources);
 }

@@ -10,22 +10,20 @@ void explain_exec_begin(struct explain_run *ret, const struct explain_exec *x,
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
 
-    *ret = (struct explain_run){.exec.out = -1};
-    if (map_find_str(&x->late, pod->pod.node) != NULL)
-        return;
-    ret->node = pod->pod.node;
-    pod_exec_begin(&ret->exec, pod_exec_argv(pod, x->access, words, count, a));
+    *ret = (struct explain_run){.exec.out = -1,
+                                .node = pod->pod.node,
+                                .is_skipped = map_find_str(&x->late, pod->pod.node) != NULL};
+    if (!ret->is_skipped)
+        pod_exec_begin(&ret->exec, pod_exec_argv(pod, x->access, words, count, a));
 }
 
 int explain_exec_end(struct explain_exec *x, struct explain_run *run, struct text *ret,
                      struct err *err)
 {
-    int r;
+    const int r = run->is_skipped ? -ETIMEDOUT : pod_exec_end(&run->exec, ret, err);
 
-    if (run->node == NULL)
-        return err_set(err, -ETIMEDOUT, POD_EXEC_LATE);
-    r = pod_exec_end(&run->exec, ret, err);
-    if (r == -ETIMEDOUT)
-        map_put_str(&x->late, run->node, x);
-    return r;
+    if (r != -ETIMEDOUT)
+        return r;
+    map_put_str(&x->late, run->node, x);
+    return err_set(err, r, "it timed out on node %s, which may be down", run->node);
 }

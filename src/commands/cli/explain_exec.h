@@ -12,8 +12,9 @@ struct explain_exec {
 };
 
 struct explain_run {
-    struct pod_exec exec; /* `out` is -1 if the node is not asked */
-    const char *node;     /* NULL in that case */
+    struct pod_exec exec; /* `out` is -1 if the command is skipped */
+    const char *node;
+    bool is_skipped;
 };
 
 /* As pod_exec_begin and pod_exec_end. The Pod must outlive `x`. */

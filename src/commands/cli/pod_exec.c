@@ -142,7 +142,7 @@ static int finish(struct pod_exec *x, struct text *ret, struct text *errors, str
         return err_set(err, x->failure, "cannot start kubectl: %s", strerror(-x->failure));
     if (!read_both((const int[]){x->out, x->errors}, (struct text *const[]){ret, errors})) {
         (void)kill(x->pid, SIGKILL);
-        r = err_set(err, -ETIMEDOUT, POD_EXEC_LATE);
+        r = err_set(err, -ETIMEDOUT, "kubectl exec did not end in time");
     }
     while (waitpid(x->pid, NULL, 0) < 0 && errno == EINTR)
         ;

@@ -37,8 +37,6 @@ struct pod_exec {
 /* Several may run at a time; pod_exec_end must follow for each. */
 void pod_exec_begin(struct pod_exec *ret, char **argv);
 
-#define POD_EXEC_LATE "kubectl exec did not end in time"
-
 /* Waits for the command and collects its output. -errno when it cannot be started or takes longer
  * than 20 s; -EIO when it prints nothing, with its last error. */
 NODISCARD int pod_exec_end(struct pod_exec *x, struct text *ret, struct err *err);
