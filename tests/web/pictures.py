@@ -49,6 +49,7 @@ def take(cluster, web, page, folder):
     page.prefer(motion="reduce")
     page.show(web)
     page.until_settled()
+    page.until_text("open connections would survive", "body")
     save(page, folder / "overview.png", ".pool", margin=10)
     page.go("pools")
     save(page, folder / "pools.png", ".cards")

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import re
 import socket
 
@@ -20,7 +21,9 @@ RBAC = "rbac.authorization.k8s.io"
 AT = {name: f"198.18.0.{101 + i}" for i, name in enumerate(NODES)}
 PASSWORD, SECRET = "password-in-the-peer", "password-in-the-secret"
 # In place of kube-proxy.
-PROXY = "table inet t { chain proxy { type nat hook prerouting priority -100; iifname eth0 tcp dport 80 redirect to :8080; }; }"
+PROXY = """table ip kube-proxy {
+    chain services { type nat hook prerouting priority -100; iifname eth0 tcp dport 80 redirect to :8080; }
+}"""
 PROXY_TO_PODS = """table ip pods {
     chain proxy { type nat hook prerouting priority -110; ip daddr %s tcp dport 80 dnat to numgen inc mod 3 map { %s } : 8080; }
     chain back { type nat hook postrouting priority 100; ct status dnat masquerade; }
@@ -87,6 +90,7 @@ class Scene:
         Bird(net, "client", 64501, lan.CLIENT4, neighbors).start()
         self.create_pod(pod("controller-0", "oak", "controller", {"app": "metallb", "component": "controller"}), PLANE)
         self.controllers.start()
+        pathlib.Path(self.plane.folder, "secretkey").write_text("0123456789abcdef", encoding="utf-8")
         for name in NODES:
             lan.address(net, name, "eth0", AT[name] + "/21")
             net.run(name, "nft", PROXY)
@@ -122,7 +126,9 @@ class Scene:
         self.plane.create_pod(made, ip)
 
     def start_speaker(self, name):
-        self.speakers.start(name, "--probe-interval=2s", "--log-level=info")
+        """Like the chart, it turns connection forwarding on, and gives the speaker a gossip key."""
+        self.speakers.start(name, "--forward-connections", "--ml-secret-key-path", self.plane.folder, "--probe-interval=2s",
+                            "--log-level=info")
 
     def set_endpoints(self, key, ready):
         namespace, name = key.split("/")
