@@ -18,10 +18,10 @@ import pytest
 from lab import lan
 from lab.api_server import ApiServer
 from lab.bgp import bgp_advertisement, bgp_peer
-from lab.folder import binary, pool
+from lab.folder import binary, endpoints, pool
 from lab.netns import ENV, InNamespace, until
 from lab.objects import node_at, pod
-from test_causes import IPS, NAMESPACE, VIP, Cluster, SelectingHandler, remove
+from test_causes import APP, IPS, NAMESPACE, VIP, Cluster, SelectingHandler, remove
 
 FORBIDDEN = "echo 'Error from server (Forbidden): cannot create pods/exec' >&2; exit 1"
 ROUTER, HEALTH_PORT = "192.0.2.254", 30999
@@ -145,6 +145,32 @@ def test_it_waits_for_a_dead_node_only_once(desk):
     done = desk.ask("explain", "web")
     assert done.returncode == 1 and "did not run, because `kubectl exec` timed out on oak" in done.stdout
     assert calls.read_text().count("speaker-oak") == 1 and "--hops" in calls.read_text()
+
+
+def test_a_dead_node_is_not_blamed_on_its_pod(desk):
+    """The node has only just died, so the cluster still counts its Pod."""
+    found = {"address": VIP, "port": 80, "cause": "accepted", "text": "RESULT", "tried": 1, "passed": 1}
+    dead = desk.cluster.third
+    desk.cluster.service(ports=[{"port": 80, "targetPort": 80, "protocol": "TCP"}])
+    desk.cluster.api.put("pods", {**pod("web-1", dead, labels=APP, namespace="default"),
+                                  "status": {"phase": "Running", "podIPs": [{"ip": "198.18.254.1"}]}})
+    desk.cluster.api.put("endpointslices", {**endpoints("web", [dead]), "ports": [{"name": "", "port": 80, "protocol": "TCP"}]})
+    desk.listen()
+    desk.kubectl(f"""case "$*" in *speaker-{dead}*) exec /bin/sleep 60;; *--hops*) echo '{json.dumps(found)}';;
+                                  *--connect*) echo '[{{"result": "silent", "text": "Connection timed out"}}]';; esac""")
+    summary = desk.ask("explain", "web", "-o", "json").json["summary"]
+    assert f"ode {dead} may be down" in summary["cause"] and f"kubectl get node {dead}" in summary["next"]
+
+
+@pytest.mark.parametrize("announced", [VIP, "192.0.2.241"])
+def test_the_probing_node_has_just_taken_over(desk, announced):
+    """A node gets no reply to its request for an IP that it announces itself. The reports still name the previous owner."""
+    desk.listen()
+    status = json.dumps({"announcing": [{"address": announced}]})
+    desk.kubectl(f"""case "$*" in *"probe --output"*) echo '[{{"result": "no-station", "port": 80}}]';;
+                                  *speaker-{desk.cluster.prober}*"status --output"*) echo '{status}';; esac""")
+    done = desk.ask("explain", "web")
+    assert (done.returncode, "no host answers" in done.stdout.lower()) == ((0, False) if announced == VIP else (1, True))
 
 
 def route_to_elm(desk, ip, policy="Local"):

@@ -431,12 +431,35 @@ static int probe_from(struct probing *p, const struct asker *asker, size_t servi
     return r;
 }
 
+/* Asks the speaker itself, because the reports lag behind a move. */
+static bool announces_now(const struct probing *p, const char *node, struct ip ip)
+{
+    static const char *const words[] = {"status", "--output=json"};
+    CLEANUP(err_done) struct err ignored = {0};
+    CLEANUP(text_done) struct text output = {0};
+    CLEANUP(json_decrefp) json_t *status = NULL;
+    struct explain_run run;
+    const json_t *entry;
+    size_t i;
+
+    explain_exec_begin(&run, p->exec, pod_exec_find(p->plan->store, node), words,
+                       ARRAY_SIZE(words));
+    if (explain_exec_end(p->exec, &run, &output, &ignored) == 0)
+        status = json_loadb(output.chars, output.len, 0, NULL);
+    json_array_foreach(json_object_get(status, "announcing"), i, entry)
+    {
+        if (str_eq(json_member_text(entry, "address"), ip_format(ip).s))
+            return true;
+    }
+    return false;
+}
+
 /* Like a speaker, tries again before it believes that an address which answers has fallen silent,
  * or has a second host. */
 static int probe_address(struct probing *p, const struct asker *asker, size_t service, struct ip ip,
                          struct err *err)
 {
-    const struct finding *found = &p->results[p->sources.probed_count].finding;
+    struct finding *found = &p->results[p->sources.probed_count].finding;
     enum cause known = known_of(p, service, ip).cause;
     int tries = cause_outcome(known) == OUTCOME_ANSWERS || known == CAUSE_DEGRADED
                     ? SCHEDULE_FAILURES
@@ -449,7 +472,10 @@ static int probe_address(struct probing *p, const struct asker *asker, size_t se
            (found->cause == CAUSE_SILENT || found->cause == CAUSE_UNRESOLVED ||
             cause_is_conflict(found->cause)) &&
            --tries > 0);
-    return r;
+    if (r < 0 || found->cause != CAUSE_UNRESOLVED || !announces_now(p, asker->node, ip))
+        return r;
+    *found = (struct finding){.ip = ip, .text = ""}; /* a node does not answer its own requests */
+    return err_set(err, -ENETUNREACH, "it has just taken over the IP");
 }
 
 static void probe_part(struct probing *p, size_t service)

@@ -353,8 +353,8 @@ static void note_clients(const struct testing *t, const struct finding *hops)
             PROBLEM(t->arena, CLIENTS_WAIT, arena_printf(t->arena, "%u", hops->clients_waiting),
                     arena_printf(t->arena, "%u", all));
     else
-        plan_step_add(t->steps, "client", MARK_OK,
-                      "%u client connections were served during the test", hops->clients_served);
+        plan_step_add(t->steps, "client", MARK_OK, "%u client connection%s served during the test",
+                      hops->clients_served, hops->clients_served == 1 ? " was" : "s were");
 }
 
 /* --- straight to the Pods --- */
@@ -436,6 +436,8 @@ static const struct problem *pod_problem(const struct testing *t, const char *no
 
     if (is_lost && r->refused == 0)
         return node_reports_trouble(&t->plan->reports, pod->node, t->arena);
+    if (r->refused == 0 && map_find_str(&t->exec->late, pod->node) != NULL)
+        return PROBLEM(t->arena, NODE_UNRESPONSIVE, pod->node);
     if (own.passed > 0)
         return PROBLEM(t->arena, POD_NETWORK, node, name, pod->node);
     return PROBLEM(

@@ -48,6 +48,7 @@ static const struct {
 
     /* Connections of `explain`. */
     [PROBLEM_POD_UNREACHABLE] = {.open = AFTER_LINK},
+    [PROBLEM_NODE_UNRESPONSIVE] = {.blames = NODE},
     [PROBLEM_POD_NETWORK] = {.open = POLICY, .blames = POD_NETWORK},
     [PROBLEM_PROXY_WITHOUT_RULES] = {.open = NODE | PROXY},
     [PROBLEM_FORWARDING_BLOCKED] = {.open = POLICY, .blames = FIREWALL},
