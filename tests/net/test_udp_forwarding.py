@@ -203,12 +203,17 @@ def test_a_flow_that_its_entry_node_has_forgotten_loses_no_datagram(site):
 
 
 def test_a_node_that_starts_later_learns_the_flows(idle):
+    def are_learned():
+        assert exchange(idle, flows) == first
+        sets = re.findall(r"set udp_flows {.*?}", idle.net.run("fir", "nft", "list", "ruleset"), re.DOTALL)
+        return " ".join(sets).count(" expires ") == len(flows)
+
     idle.start("oak", "elm")
     idle.until_status("oak", lambda s: verified(s) == 2)
     flows, first = long_flows(idle)
     idle.start("fir")
     idle.until_active()
-    assert exchange(idle, flows) == first
+    until(are_learned, 3, "fir knows the flows")  # a peer is verified just before the rules change; the regular copy takes 30 s
     idle.steer("fir")
     assert exchange(idle, flows) == first
 
