@@ -105,6 +105,18 @@ def test_it_connects_without_exec(desk, kubectl):
     assert any("did not run" in hop["text"] for hop in desk.ask("explain", "web", "-o", "json").json["hops"])
 
 
+def drop_at_oak(desk):
+    """oak announces a Local Service, and elm reports that oak drops its packets. Returns that finding."""
+    found = {"address": VIP, "port": 80, "cause": "silent", "text": "RESULT", "tried": 8, "passed": 0,
+             "problem": ["node-drops", "oak", VIP], "edges": [{"hop": "proxy", "node": "oak", "tried": 8, "passed": 0}]}
+    desk.cluster.service(nodes=["oak"], externalTrafficPolicy="Local", healthCheckNodePort=HEALTH_PORT)
+    remove(desk.cluster, "servicel2statuses")
+    desk.cluster.announce("oak")
+    for name in IPS:
+        desk.cluster.report(name, "silent" if name == "elm" else None, finding=found)
+    return found
+
+
 @pytest.mark.parametrize(("has_exec", "health", "cause", "step"), [
     (True, {"localEndpoints": 0, "serviceProxyHealthy": True}, "service proxy on oak reports no local endpoint", "--hostname-override"),
     (False, {"localEndpoints": 0}, "service proxy on oak reports no local endpoint", "--hostname-override"),
@@ -114,13 +126,7 @@ def test_it_connects_without_exec(desk, kubectl):
     (True, {"localEndpoints": 1, "text": "1 Service Endpoints found"}, "no count of endpoints", "If the status is 200"),
     (True, None, "gives this machine no", f"http://192.0.2.3:{HEALTH_PORT}/healthz")])
 def test_a_node_drops_the_clients_of_a_local_service(desk, has_exec, health, cause, step):
-    found = {"address": VIP, "port": 80, "cause": "silent", "text": "RESULT", "tried": 8, "passed": 0,
-             "problem": ["node-drops", "oak", VIP], "edges": [{"hop": "proxy", "node": "oak", "tried": 8, "passed": 0}]}
-    desk.cluster.service(nodes=["oak"], externalTrafficPolicy="Local", healthCheckNodePort=HEALTH_PORT)
-    remove(desk.cluster, "servicel2statuses")
-    desk.cluster.announce("oak")
-    for name in IPS:
-        desk.cluster.report(name, "silent" if name == "elm" else None, finding=found)
+    found = drop_at_oak(desk)
     desk.kubectl(f"""case "$*" in *--hops*) echo '{json.dumps(found)}';; *--connect*) echo '[{{"result": "answers"}}]';; esac"""
                  if has_exec else FORBIDDEN)
     if health:
@@ -132,13 +138,7 @@ def test_a_node_drops_the_clients_of_a_local_service(desk, has_exec, health, cau
 
 def test_it_waits_for_a_dead_node_only_once(desk):
     """Three tests need the announcing node: whether it waits for its proxy, and its connections to the Pods and to the Service."""
-    found = {"address": VIP, "port": 80, "cause": "silent", "text": "RESULT", "tried": 8, "passed": 0,
-             "problem": ["node-drops", "oak", VIP], "edges": [{"hop": "proxy", "node": "oak", "tried": 8, "passed": 0}]}
-    desk.cluster.service(nodes=["oak"], externalTrafficPolicy="Local", healthCheckNodePort=HEALTH_PORT)
-    remove(desk.cluster, "servicel2statuses")
-    desk.cluster.announce("oak")
-    for name in IPS:
-        desk.cluster.report(name, "silent" if name == "elm" else None, finding=found)
+    found = drop_at_oak(desk)
     calls = desk.folder / "calls"
     desk.kubectl(f"""echo "$*" >> {calls}
                      case "$*" in *speaker-oak*) exec /bin/sleep 60;; *--hops*) echo '{json.dumps(found)}';; esac""")
