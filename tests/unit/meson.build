@@ -417,3 +417,8 @@ foreach name, entry : {
       args: [meson.project_source_root() / 'tests/lab/old_kernel.py', program])
   endif
 endforeach
+
+if get_option('b_sanitize').contains('address')
+  test('base/sanitizer', run_tap, args: executable('base_sanitizer', 'core/base/test_sanitizer.c', dependencies: [base, cmocka]),
+    suite: ['unit', 'ci'], protocol: 'tap', timeout: 120, env: tap_env)
+endif

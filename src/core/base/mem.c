@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/mem.h"
 
+#include "base/sanitizer.h"
+
 #include <stdalign.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -14,6 +16,20 @@
  */
 #define ARENA_FIRST_BLOCK ((size_t)512)
 #define ARENA_LAST_BLOCK ((size_t)65536)
+
+/*
+ * To AddressSanitizer, a block is one allocation. It therefore gets forbidden bytes around each
+ * piece, and a new block after each reset, so that it also reports a pointer that has outlived one.
+ */
+#ifdef HAS_ADDRESS_SANITIZER
+#    define ARENA_GAP alignof(max_align_t)
+#    define ARENA_ITEM_GAP_MAX ((size_t)1024)
+#    define ARENA_REUSES_BLOCK false
+#else
+#    define ARENA_GAP ((size_t)0)
+#    define ARENA_ITEM_GAP_MAX ((size_t)0)
+#    define ARENA_REUSES_BLOCK true
+#endif
 
 struct arena_block {
     struct arena_block *next;
@@ -159,6 +175,7 @@ static struct arena_block *arena_add_block(struct arena *a, size_t need)
     if (__builtin_add_overflow(size, sizeof(*b), &whole))
         checked(NULL); /* nothing can be that large */
     b = xcalloc(1, whole);
+    sanitizer_forbid(b->bytes, size);
     b->size = size;
     b->next = a->head;
     a->head = b;
@@ -172,7 +189,7 @@ void arena_reset(struct arena *a)
     size_t total = a->total;
 
     run_deferred(a);
-    if (b != NULL && b->next == NULL && total <= ARENA_LAST_BLOCK) {
+    if (ARENA_REUSES_BLOCK && b != NULL && b->next == NULL && total <= ARENA_LAST_BLOCK) {
         memset(b->bytes, 0, b->used);
         b->used = 0;
         return;
@@ -182,20 +199,27 @@ void arena_reset(struct arena *a)
         (void)arena_add_block(a, total); /* so that one block suffices next time */
 }
 
-void *arena_alloc(struct arena *a, size_t size)
+/* `spare` bytes after the piece stay unused. */
+static void *arena_take(struct arena *a, size_t size, size_t spare)
 {
     const size_t align = alignof(max_align_t);
     struct arena_block *b = a->head;
-    size_t need = (size + align - 1) / align * align;
+    size_t need = (ARENA_GAP + size + spare + align - 1) / align * align;
     void *p;
 
     if (need < size)
         checked(NULL); /* wrapped around: nothing can be that large */
     if (b == NULL || need > b->size - b->used)
         b = arena_add_block(a, need);
-    p = b->bytes + b->used;
+    p = b->bytes + b->used + ARENA_GAP;
     b->used += need;
+    sanitizer_allow(p, size);
     return p;
+}
+
+void *arena_alloc(struct arena *a, size_t size)
+{
+    return arena_take(a, size, 0);
 }
 
 void arena_defer(struct arena *a, void (*fn)(void *arg), void *arg)
@@ -212,7 +236,8 @@ void *arena_calloc(struct arena *a, size_t count, size_t size)
 
     if (__builtin_mul_overflow(count, size, &bytes))
         checked(NULL);
-    return arena_alloc(a, bytes);
+    /* An index that is one too high then meets forbidden bytes in every field of the item. */
+    return arena_take(a, bytes, size > ARENA_ITEM_GAP_MAX ? ARENA_ITEM_GAP_MAX : size);
 }
 
 void *arena_memdup(struct arena *a, const void *bytes, size_t len)

@@ -2,17 +2,10 @@
 #include "base/thread.h"
 
 #include "base/crash.h"
+#include "base/sanitizer.h"
 
 #include <signal.h>
 #include <sys/stat.h>
-
-#if defined(__SANITIZE_ADDRESS__)
-#    define HAS_ADDRESS_SANITIZER
-#elif defined(__has_feature)
-#    if __has_feature(address_sanitizer)
-#        define HAS_ADDRESS_SANITIZER
-#    endif
-#endif
 
 static void *run(void *arg)
 {
