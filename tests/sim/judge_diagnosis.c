@@ -132,11 +132,13 @@ static bool have_probes_noticed(const struct outage *o, int pool)
            (a == NULL || clock_now() >= a->returned_at + NOTICE_SEVERAL_NS);
 }
 
-/* An edit may just have removed the cause. The elected node then probes the IP before it begins. */
+/* An edit or a new Pod may just have removed the cause. The elected node then probes a new IP
+ * before it begins. */
 static bool may_be_checking_for_conflicts(const struct outage *o, int pool)
 {
     return o->unannounced_for > 0 && pool >= 0 && facts()->nodes[LAYER2][pool] != 0 &&
-           clock_now() < incidents()->edited_at + CONFLICT_CHECK_NS;
+           clock_now() <
+               later_of(incidents()->edited_at, incidents()->moved_at) + CONFLICT_CHECK_NS;
 }
 
 static bool is_overdue(int service)
