@@ -141,6 +141,12 @@ static bool may_be_checking_for_conflicts(const struct outage *o, int pool)
                later_of(incidents()->edited_at, incidents()->moved_at) + CONFLICT_CHECK_NS;
 }
 
+/* Only the speaker knows that it cannot steer, and it first gives a new peer time to answer. */
+static bool awaits_steering_report(const struct outage *o)
+{
+    return o->unsteered_for >= 0 && o->unsteered_for < UNSTEERED_NS;
+}
+
 static bool is_overdue(int service)
 {
     const struct outage o = outage_of(service);
@@ -151,7 +157,8 @@ static bool is_overdue(int service)
     if (was_remote(service) && (network_topology()->remote & network_topology()->crowded) != 0)
         return false;
     if (is_calm() && !is_in_rollout() && !was_remote(service))
-        return o.down_for >= SETTLE_NS && !may_be_checking_for_conflicts(&o, pool);
+        return o.down_for >= SETTLE_NS && !may_be_checking_for_conflicts(&o, pool) &&
+               !awaits_steering_report(&o);
     if (unannounced_bound(pool) >= 0 && o.unannounced_for >= unannounced_bound(pool))
         return true;
     if (!have_probes_noticed(&o, pool) || clock_now() < state.muted_at + NOTICE_NS)

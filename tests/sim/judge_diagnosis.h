@@ -23,6 +23,8 @@
  *               for SETTLE_NS more, the longer bounds apply.  node is crowded.
  *               If a single step has left the IP without any  A note names the speaker, which has
  *               announcer, unannounced_bound applies.         started within START_NS.
+ *               If its shared IP is on nodes without its
+ *               Pods, it has UNSTEERED_NS.
  *   D2-family   A single fault of one family has left the
  *               other IP served, and the verdict names
  *               neither that family nor an IP of it.
@@ -63,9 +65,10 @@
 
 #define SETTLE_NS SECONDS(3) /* until the objects and reports show an edit */
 #define WRITE_NS MS(20)      /* until the status objects show a move, which takes five requests */
-#define CONFLICT_CHECK_NS MS(320)     /* three probes for a conflict, and the reaction to an edit */
-#define FIRST_OPEN_NS MS(520)         /* the delay of a new speaker's OPEN, and its start */
-#define NOTICE_NS SECONDS(60)         /* --probe-interval, three probes and the report */
+#define CONFLICT_CHECK_NS MS(320) /* three probes for a conflict, and the reaction to an edit */
+#define UNSTEERED_NS MS(7020)     /* five looks of the speaker, a second apart, and its report */
+#define FIRST_OPEN_NS MS(520)     /* the delay of a new speaker's OPEN, and its start */
+#define NOTICE_NS SECONDS(60)     /* --probe-interval, three probes and the report */
 #define NOTICE_SEVERAL_NS SECONDS(90) /* another node may have to probe it first */
 #define RESTART_NS_MAX SECONDS(10)    /* of a speaker in an ordinary rollout */
 

@@ -13,7 +13,7 @@ enum { ETH1_POOL = 3 }; /* that link carries no frames */
 
 struct record {
     bool is_down, is_served;
-    int64_t announced_at, down_since, served_since, moved_at;
+    int64_t announced_at, steered_at, down_since, served_since, moved_at;
     struct ip ip, served_ip;
     unsigned nodes;
 };
@@ -119,6 +119,18 @@ static bool is_announced(struct ip ip)
     return ip.family == IP_NONE || (a != NULL && (a->nodes[LAYER2] | a->nodes[BGP]) != 0);
 }
 
+/* The Service has Pods, but none on the nodes that announce its shared IP. */
+static bool needs_steering(int service, struct ip ip)
+{
+    const struct service_facts *s = &facts()->services[service];
+    const struct address *a = wire_find(ip);
+    const unsigned nodes = a != NULL ? a->nodes[LAYER2] | a->nodes[BGP] : 0;
+    const unsigned serving = facts()->endpoints[service].serving;
+
+    return s->is_local && s->takes_any_backends && nodes != 0 && serving != 0 &&
+           (nodes & serving) == 0;
+}
+
 static bool lacks_ip(const struct service_facts *s)
 {
     return s->ip_count + s->node_ip_count == 0;
@@ -161,6 +173,9 @@ static void look_at_service(int service)
     now.down_since = r->is_down && ip_eq(now.ip, r->ip) ? r->down_since : clock_now();
     now.announced_at =
         is_announced(now.ip) || !ip_eq(now.ip, r->ip) ? clock_now() : r->announced_at;
+    now.steered_at = needs_steering(service, now.ip) && ip_eq(now.ip, r->ip)
+                         ? later_of(r->steered_at, now.moved_at)
+                         : clock_now();
     now.served_since = r->is_served ? r->served_since : clock_now();
     *r = now;
 }
@@ -188,6 +203,9 @@ struct outage outage_of(int service)
     return (struct outage){.down_for = r->is_down ? clock_now() - r->down_since : -1,
                            .served_for = r->is_served ? clock_now() - r->served_since : -1,
                            .unannounced_for = r->is_down ? clock_now() - r->announced_at : 0,
+                           .unsteered_for = r->is_down && needs_steering(service, r->ip)
+                                                ? clock_now() - r->steered_at
+                                                : -1,
                            .moved_ago = clock_now() - r->moved_at,
                            .lacks_ip = r->is_down && lacks_ip(&facts()->services[service]),
                            .has_answered = a != NULL && state.has_answered[a->index],

@@ -17,8 +17,9 @@
 struct outage {
     int64_t down_for, served_for; /* without a break; -1: it is not */
     int64_t unannounced_for;      /* no node has answered for `ip`, or had a route to it */
-    int64_t moved_ago;            /* since the announcing nodes of one of its IPs changed */
-    unsigned nodes;               /* that announce one of its IPs */
+    int64_t unsteered_for; /* the same nodes have announced `ip` without a Pod; -1: they have one */
+    int64_t moved_ago;     /* since the announcing nodes of one of its IPs changed */
+    unsigned nodes;        /* that announce one of its IPs */
     bool lacks_ip;
     bool has_answered;   /* that IP has ever worked for some seconds, where probes see it */
     struct ip ip;        /* one that is down */
