@@ -16,6 +16,7 @@ cc = meson.get_compiler('c')
 is_old_gcc = cc.get_id() == 'gcc' and cc.version().version_compare('<12')
 sanitized = get_option('b_sanitize') != 'none'
 fuzzing = get_option('fuzzing')
+has_libfuzzer = fuzzing or (cc.get_id() == 'clang' and get_option('b_sanitize').contains('address'))
 is_whole = not get_option('portable')
 has_sockets = host_machine.system() != 'wasi'
 
@@ -83,6 +84,10 @@ endif
 if fuzzing
   add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c')
   add_project_link_arguments('-fsanitize=fuzzer-no-link', language: 'c')
+elif has_libfuzzer
+  # libFuzzer needs only these counters, so that CI can fuzz with the build of its other tests. Tracing each comparison finds more, but
+  # would slow down those tests.
+  add_project_arguments('-fsanitize-coverage=inline-8bit-counters,pc-table', language: 'c')
 endif
 
 if get_option('b_coverage')

@@ -1,5 +1,5 @@
-# One target per decoder, and one for the commands. With -Dfuzzing=true (clang) each is a libFuzzer program; otherwise a plain driver replays the
-# saved corpus, tests/fuzz/corpus/NAME, in every test run and with both compilers.
+# The fuzz targets. Every build has a test that replays the saved inputs of each, tests/fuzz/corpus/NAME. With clang and AddressSanitizer,
+# the program is libFuzzer's, which tools/fuzz also runs. Other builds use a plain driver.
 fake_reviews = declare_dependency(sources: '../unit/system/kube/fake_client.c', include_directories: include_directories('../unit/system/kube'),
   # The metrics of the watches also link kube_fetch.c. The first definition takes precedence.
   link_args: '-Wl,--allow-multiple-definition')
@@ -89,14 +89,15 @@ fuzz_targets = {
 
 replay = static_library('replay', 'replay.c')
 foreach name, deps : fuzz_targets
-  if fuzzing
-    executable('fuzz_' + name, 'fuzz_' + name + '.c', dependencies: deps,
-      link_args: '-fsanitize=fuzzer')
+  args = [meson.current_source_dir() / 'corpus' / name]
+  if has_libfuzzer
+    program = executable('fuzz_' + name, 'fuzz_' + name + '.c', dependencies: deps, link_args: '-fsanitize=fuzzer')
+    args += '-runs=0'
   else
     program = executable('replay_' + name, 'fuzz_' + name + '.c', link_with: replay, dependencies: deps)
-    quick_programs += program
-    test('replay_' + name, program, args: meson.current_source_dir() / 'corpus' / name, suite: ['fuzz', 'quick'])
   endif
+  quick_programs += program
+  test('replay_' + name, program, args: args, suite: ['fuzz', 'quick'])
 endforeach
 if not fuzzing
   test('cluster_state_seeds', executable('cluster_state_seeds', 'cluster/seeds.c', 'fuzz_cluster_state.c', dependencies: cluster_state),
