@@ -141,3 +141,14 @@ def test_plugin_that_asks_a_person(binary, kubeconfig, tmp_path):
         os.close(ours)
         assert process.returncode == 0 and b"Code: " in err, out + err
         assert server.authorizations == {"Bearer " + TOKEN}
+
+
+@pytest.mark.parametrize("proxy", [False, True], ids=["server", "proxy"])
+def test_a_name_that_tls_cannot_use(steellb, kubeconfig, proxy):
+    """OpenSSL refuses a name of more than 255 bytes."""
+    name = "a." * 128 + "test"
+    with Server() as server:
+        settings = {"proxy-url": f"https://{name}:{server.server_port}"} if proxy else {"tls-server-name": name}
+        result = steellb("check", "--cluster", "--kubeconfig", kubeconfig(f"https://127.0.0.1:{server.server_port}", {}, **settings))
+    assert result.status == 2 and "at most 255 bytes" in result.err
+    assert ("proxy: " if proxy else "tls-server-name") in result.err

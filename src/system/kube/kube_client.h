@@ -68,7 +68,7 @@ struct kube_response {
 
 /* `code` 0: the response is complete. Otherwise a negative errno, with `text` for a log:
  * -ECONNREFUSED, -ETIMEDOUT, -ECONNRESET (the stream or the connection was closed), -EPROTO,
- * -EACCES (TLS: one side rejects the other's certificate). */
+ * -EACCES (TLS: one side rejects the other's certificate, or the server's name is invalid). */
 struct kube_end {
     int code;
     const char *text;

@@ -513,11 +513,30 @@ static void on_addresses(void *arg, struct evutil_addrinfo *addresses, const cha
     address_next(d);
 }
 
+#define VALID_NAME "an IP address, or a DNS name of at most 255 bytes without a port or a final dot"
+
+/* Returns NULL if TLS can use the names of the server and the proxy. */
+static const char *name_error(const struct kube_dial *d)
+{
+    const struct kube_dial_options *o = &d->options;
+
+    if (o->tls != NULL && !kube_tls_is_valid_name(o->tls, o->config->server_name))
+        return "TLS cannot use the server's name; set tls-server-name in the kubeconfig to " VALID_NAME;
+    if (has_tls_proxy(d) && !kube_tls_is_valid_name(o->tls, d->proxy.host))
+        return "proxy: TLS cannot use its name; set the host in its URL to " VALID_NAME;
+    return NULL;
+}
+
 static void on_start(void *arg)
 {
     struct kube_dial *d = arg;
+    const char *error = name_error(d);
     struct kube_lookup *lookup;
 
+    if (error != NULL) {
+        dial_end(d, -EACCES, error);
+        return;
+    }
     d->lookup = NULL;
     lookup = kube_dns_lookup(d->options.dns, d->host, d->port, on_addresses, d);
     if (lookup != NULL)

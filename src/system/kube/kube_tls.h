@@ -32,9 +32,13 @@ struct kube_tls_refusal {
     char *text; /* owned; NULL: none was rejected */
 };
 
+/* OpenSSL refuses a name of more than 255 bytes. Version 4 also refuses a port or a final dot. */
+bool kube_tls_is_valid_name(SSL_CTX *ctx, const char *server_name);
+
 /*
- * Prepares a connection to the server with that name or address, offering HTTP/2. `refusal` is
- * filled when the server's certificate is rejected, and must live as long as the handshake.
+ * Prepares a connection to the server with that name or address, offering HTTP/2. The name must be
+ * valid. `refusal` is filled when the server's certificate is rejected, and must live as long as
+ * the handshake.
  */
 SSL *kube_tls_connect(SSL_CTX *ctx, const char *server_name, struct kube_tls_refusal *refusal);
 /* The same for a proxy, offering only HTTP/1.1. */
