@@ -342,7 +342,7 @@ def test_a_peer_that_refuses_our_as(net):
 # --- multihop and TTL ---
 
 
-@pytest.mark.parametrize("spec, hold", [({}, 9), ({"ebgpMultiHop": True}, 90)], ids=["defaults", "ebgpMultiHop"])
+@pytest.mark.parametrize("spec, hold", [({}, 11), ({"ebgpMultiHop": True}, 90)], ids=["defaults", "ebgpMultiHop"])
 def test_ebgp_over_two_hops(net, spec, hold):
     two_hops(net)
     router = frr(net, to_speaker(multihop=2, hold=180, keepalive=60), ns="far", router_id=FAR)

@@ -15,7 +15,7 @@ from lab.peers import DefaultBird, Frr, GoBgp, OpenBgpd
 
 WEB4, WEB6 = "198.18.0.10", "2001:db8:ff00::10"
 ROUTE = WEB4 + "/32"
-HOLDS = {Frr: 9, DefaultBird: 90, GoBgp: 90, OpenBgpd: 90}
+HOLDS = {Frr: 11, DefaultBird: 90, GoBgp: 90, OpenBgpd: 90}
 ERROR_WAIT_S = 45  # BIRD waits for longer
 
 full = pytest.mark.full
@@ -54,11 +54,11 @@ def frozen(*processes):
 # --- how a session begins ---
 
 
-def test_frr_gets_nine_seconds(net):
+def test_frr_gets_eleven_seconds(net):
     router = start(net, Frr)
     with speaker(net, *objects()) as s:
         router.until_routes("ipv4", [ROUTE])
-        assert session(s)["holdSeconds"] == 9 and router.neighbor(SPEAKER)["bgpTimerHoldTimeMsecs"] == 9000
+        assert session(s)["holdSeconds"] == 11 and router.neighbor(SPEAKER)["bgpTimerHoldTimeMsecs"] == 11000
 
 
 @full
@@ -140,17 +140,54 @@ def test_a_hundred_peers(net, daemon):
     with speaker(net, *peers, *announced(WEB4)) as s:
         until_sessions({})
         if daemon is Frr:
-            assert all(p["holdSeconds"] == 9 or p["keepsDeadNodeSeconds"] == 90 for p in s.bgp().values())
+            assert all(p["holdSeconds"] == 11 or p["keepsDeadNodeSeconds"] == 90 for p in s.bgp().values())
             before = {name: p["established"] for name, p in s.bgp().items()}
             router.clear()
             until_sessions(before)
-        until(lambda: min(p["sinceSeconds"] for p in s.bgp().values()) > 10, PATIENCE, "a hold time", step=1)
+        until(lambda: min(p["sinceSeconds"] for p in s.bgp().values()) > 12, PATIENCE, "a hold time", step=1)
         sessions, log, number = s.bgp(), router.log(), 2 if daemon is Frr else 1
         assert {(p["state"], p["holdSeconds"]) for p in sessions.values()} == {("Established", HOLDS[daemon])}
         assert not [ours for i, (ours, _) in enumerate(pairs) if sessions[f"router{i}"]["established"] > number + ended_by_frr(ours)]
 
 
-# --- recovery ---
+# --- outages ---
+
+
+@contextlib.contextmanager
+def lossy_link(net):
+    """The receivers drop the packets. If its own kernel did that, a sender would notice it, and would try again sooner."""
+    for ns in ("speaker", "router"):
+        net.run(ns, "nft", "table inet loss { chain in { type filter hook input priority 0; policy drop; }; }")
+    yield
+    for ns in ("speaker", "router"):
+        net.run(ns, "nft", "delete table inet loss")
+
+
+def outage_of(what, net, router, s):
+    return lossy_link(net) if what == "network" else frozen(*router.processes if what == "router" else [s.process])
+
+
+def until_just_before_a_keepalive(net, sender):
+    """An outage is at its worst if it begins then. Keepalives are 2.25 to 3 s apart."""
+    with net.capture("speaker", "eth0", f"src host {sender} and tcp[tcpflags] & tcp-push != 0") as capture:
+        sent, _ = until(capture.bytes, PATIENCE, "a keepalive")[-1]
+    time.sleep(max(0, sent + 2.2 - time.time()))
+
+
+@pytest.mark.parametrize("what, seconds", [("network", 5), pytest.param("router", 7.2, marks=full),
+                                           pytest.param("speaker", 7.2, marks=full)])
+def test_frr_keeps_the_route_in_a_short_outage(net, what, seconds):
+    """Each of these ends a session with a hold time of 9 s. After a loss, that is because TCP repeats the keepalive too late."""
+    router = start(net, Frr)
+    with speaker(net, *objects()) as s:
+        router.until_routes("ipv4", [ROUTE])
+        until(lambda: session(s)["sinceSeconds"] >= 2, PATIENCE, "the last UPDATE", step=0.5)
+        until_just_before_a_keepalive(net, SPEAKER if what == "speaker" else ROUTER)
+        with outage_of(what, net, router, s):
+            time.sleep(seconds)
+        time.sleep(12 - 2.2 - seconds)  # the hold timer can expire after the outage
+        assert router.neighbor(SPEAKER)["connectionsDropped"] == 0 and session(s)["established"] == 1
+        assert list(router.routes("ipv4")) == [ROUTE]
 
 
 @full
@@ -161,7 +198,7 @@ def test_an_outage_of_twelve_seconds(net, daemon, outage):
     router = start(net, daemon)
     with speaker(net, *objects()) as s:
         router.until_routes("ipv4", [ROUTE])
-        with blackhole(net, "router") if outage == "network" else frozen(*router.processes if outage == "router" else [s.process]):
+        with outage_of(outage, net, router, s):
             time.sleep(12)
         number = 2 if daemon is Frr else 1
         peer = session(s, number, ERROR_WAIT_S)
@@ -195,12 +232,13 @@ def test_bird_punishes_a_short_hold_time(net):
 
 # --- the note of `status` ---
 
-ANY, SHORT = "; use BFD or MED failover", "; use BFD, MED failover or holdTime: 9s"
+ANY, SHORT = "; use BFD or MED failover", "; use BFD, MED failover or holdTime: 11s"
 NOTES = {  # the router, its options, those of the BGPPeer, and the end of the note
     "frr": (Frr, {}, {}, None),
     "frr-turned-off": (Frr, {}, {"holdTime": "90s"}, "for up to 90 s" + SHORT),
-    "frr-own-timers": (Frr, {"hold": 11}, {}, "for up to 11 s" + SHORT),
-    "frr-ten-seconds": (Frr, {}, {"holdTime": "10s"}, None),
+    "frr-own-timers": (Frr, {"hold": 12}, {}, "for up to 12 s" + SHORT),
+    "frr-eleven-seconds": (Frr, {}, {"holdTime": "11s"}, None),
+    "frr-nine-seconds": (Frr, {}, {"holdTime": "9s"}, None),
     "frr-no-timer": (Frr, {}, {"holdTime": "0s"}, "indefinitely" + SHORT),
     "frr-refuses": (Frr, minimum(Frr), {}, "for up to 90 s" + ANY),
     "frr-graceful": (Frr, {"graceful": True}, {"holdTime": "9s", "enableGracefulRestart": True}, "for up to 129 s" + ANY),

@@ -629,10 +629,10 @@ def test_status_notes_the_peers_that_would_keep_a_dead_node(cluster):
         cluster.api.put("bgppeers", bgp_peer(name, f"198.18.0.{i + 1}"))
     assert notes() == []
     cluster.report(cluster.third, slowPeers=["deleted", "tor"], suitShortHold=["tor"], slowestPeerSeconds=30)
-    assert notes() == ["BGP peer tor would keep a dead node for up to 30 s; use BFD, MED failover or holdTime: 9s"]
+    assert notes() == ["BGP peer tor would keep a dead node for up to 30 s; use BFD, MED failover or holdTime: 11s"]
     assert f"note: {notes()[0]}" in " ".join(cluster.ask("status").out.split())
     cluster.report(cluster.prober, slowPeers=["edge"], slowestPeerSeconds=90)
-    assert notes() == ["BGP peers edge, tor would keep a dead node for up to 90 s; use BFD or MED failover, or holdTime: 9s for tor"]
+    assert notes() == ["BGP peers edge, tor would keep a dead node for up to 90 s; use BFD or MED failover, or holdTime: 11s for tor"]
     cluster.report(cluster.prober, slowPeers=["tor"], slowestPeerSeconds=2**32 - 1)
     assert notes() == ["BGP peer tor would keep a dead node indefinitely; use BFD or MED failover"]
 

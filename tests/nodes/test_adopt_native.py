@@ -88,4 +88,4 @@ def test_a_distant_peer_keeps_its_route(cluster):
         until_routed(cluster)
     print(f"no route in {len(routes.misses)} of {len(routes.misses + routes.answers)} lookups")
     assert routes.answers and not routes.misses
-    assert {cluster.router.neighbor(ADDRESSES[n])["bgpTimerHoldTimeMsecs"] for n in NODES} == {9000}
+    assert {cluster.router.neighbor(ADDRESSES[n])["bgpTimerHoldTimeMsecs"] for n in NODES} == {11000}

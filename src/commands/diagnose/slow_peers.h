@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The note about the routers that would keep a dead node for more than 10 s. */
+/* The note about the routers that would keep a dead node for more than 11 s. */
 #pragma once
 
 #include "plan/plan.h"

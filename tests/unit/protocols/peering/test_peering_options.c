@@ -257,7 +257,7 @@ static void test_short_hold_time(void **state)
         w->peer->fails_over_by_med = (set & 16) != 0;
         w->peer->ebgp_multi_hop = (set & 32) != 0;
         configure(w);
-        assert_int_equal(bench_view(&w->b, "tor").bgp.options->short_hold_s, set < 2 ? 9 : 0);
+        assert_int_equal(bench_view(&w->b, "tor").bgp.options->short_hold_s, set < 2 ? 11 : 0);
     }
 }
 

@@ -224,7 +224,7 @@ spec:
               holdTime:
                 description: >-
                   Proposed hold time. It must be 0s or at least 3s. The default is 90s, or three times keepaliveTime
-                  if only that is set. An FRR router with default timers gets 9s, unless the peer has BFD, graceful
+                  if only that is set. An FRR router with default timers gets 11s, unless the peer has BFD, graceful
                   restart, MED failover or ebgpMultiHop.
                 type: string
               keepaliveTime:
