@@ -3,19 +3,21 @@
 import re
 
 import pytest
+import yaml
 
 from installation import Installation
 from lab.folder import NODES
-from lab.helm import OURS, THEIRS, VALUES, VERSION, chart, kustomize, merged
+from lab.helm import OURS, THEIRS, VALUES, chart, kustomize, merged
 from lab.netns import until
 from lab.objects import NAMESPACE
+from lab.pages import ROOT, blocks
 from lab.programs import PATIENCE, folder_or_skip
 
 pytestmark = pytest.mark.portability
 
 ADDRESS = "192.0.2.240"
-WITH_OURS = {role: {"command": "/" + role, "image": {"repository": "registry.example/steellb", "tag": VERSION}}
-             for role in ("controller", "speaker")}
+[WITH_OURS] = [yaml.safe_load(block.text) for block in blocks(ROOT / "docs" / "upgrade-from-metallb.md")
+               if block.section == "Keep using MetalLB's chart"]
 # Before 0.16 the chart's probes do not speak TLS, and FRR runs beside the speaker: docs/upgrade-from-metallb.md says what to set.
 OLDER = ("0.13.12", "0.14.9", "0.15.2")
 NO_PROBES = {"livenessProbe": {"enabled": False}, "readinessProbe": {"enabled": False}}
@@ -44,6 +46,8 @@ def test_an_address_is_given_and_answered(lab, source):
         for pod in pods:
             check_status(lab, pod)
             check_log(lab, pod, source)
+        if source.startswith("theirs"):
+            assert {pod["spec"]["containers"][0]["resources"]["requests"]["cpu"] for pod in pods if is_speaker(pod)} == {"100m"}
         if source in ("ours", "full"):
             texts = ("open TCP connections survive", "new connections avoid dead nodes", "ping gets no answer")
             until(lambda: all(text in lab.kubectl("steellb", "explain", "web", "-v") for text in texts), PATIENCE, "the defaults", step=0.5)
