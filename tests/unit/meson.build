@@ -27,7 +27,7 @@ headers = [controller.partial_dependency(includes: true, compile_args: true),
   speaker.partial_dependency(includes: true, compile_args: true)]
 whole = {}
 foreach file : ['announce/node', 'bfd/fake_bfd_socket', 'bgp/bgp_fsm_script', 'bgp/bgp_loopback', 'bgp/fake_routers', 'config/world',
-    'controller/world', 'decide/fixture', 'ipam/builder', 'kube/fake_client', 'kube/fake_server', 'kube/fake_writes',
+    'controller/scene', 'controller/world', 'decide/fixture', 'ipam/builder', 'kube/fake_client', 'kube/fake_server', 'kube/fake_writes',
     'l2/fake_responders', 'gossip/gossip_sim', 'heartbeat/heartbeat_sim', 'net/fake_addr_filter', 'net/fake_clock',
     'net/fake_interfaces', 'net/fake_packet', 'net/fake_privileges', 'rules/fake_return_path', 'net/fake_tcp', 'peering/bench',
     'conntrack/conntrack_lab', 'relay/model_conntrack', 'relay/model_events', 'relay/model_speakers', 'relay/model_traffic',
@@ -55,6 +55,7 @@ fake_link = [fake_clock, whole['net/fake_interfaces'], whole['net/fake_packet']]
 fake_hosts = [fake_link, whole['probe/fake_hosts']]
 fake_routers = [whole['bgp/fake_routers'], whole['net/fake_tcp']]
 controller_world = [whole['controller/world'], whole['kube/fake_server'], whole['kube/fake_writes'], fake_clock, controller]
+controller_scene = [whole['controller/scene'], controller_world]
 peering_bench = [whole['peering/bench'], whole['bfd/fake_bfd_socket'], fake_ra_socket, fake_routers, fake_link]
 bgp_stage = [whole['peering/bgp_stage'], peering_bench, decide_fixture, config_world]
 announce_node = [whole['announce/node'], whole['l2/fake_responders'], whole['net/fake_addr_filter'], peering_bench, decide_fixture]
@@ -191,6 +192,14 @@ foreach name, entry : {
   'controller/outsiders': [controller_world],
   'controller/prefixes': [controller_world],
   'controller/reconciler': [controller_world],
+  'controller/homes': [controller_scene],
+  'controller/memberlist_watch': [controller_scene],
+  'controller/node_watch': [controller_scene],
+  'controller/pod_security': [controller_scene],
+  'controller/pool_status': [controller_scene],
+  'controller/pool_wait': [controller_scene],
+  'controller/service_races': [controller_scene],
+  'controller/watched_objects': [controller_scene],
   'controller/service_writer': [controller_world],
   'decide/ads': [decide_fixture],
   'decide/announce_decide': [decide_fixture],
