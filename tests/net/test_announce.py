@@ -479,6 +479,7 @@ def test_groups_are_refcounted(lan):
     tool.set(f"{twin}@eth9")
     assert group not in groups(lan, "eth0")
     tool.set(twin)
+    assert group in groups(lan, "eth0")
     lan.veth("node", "eth1", "client", "eth1")
     tool.wait_link("eth1", ndp=True)
     assert group in groups(lan, "eth1")

@@ -703,6 +703,41 @@ static void keeps_to_a_rule_that_changed(void **state)
     assert_int_equal(arps[1]->rounds, 0);
 }
 
+/* The first round has left, so the next one waits in the outbox for repeats. */
+static void a_withdrawn_address_leaves_both_outboxes(void **state)
+{
+    struct fixture *f = *state;
+    unsigned attempts;
+
+    declare(f, 1, "198.18.0.1");
+    world.send_error = -ENOBUFS;
+    l2_again(f->a);
+    declare(f, 2, "198.18.0.1", "198.18.0.2");
+    assert_int_equal(arps[1]->rounds, 1);
+    declare(f, 0);
+    attempts = world.attempts;
+    world.send_error = 0;
+    declare(f, 1, "2001:db8::1"); /* its round makes the interface send all that waits */
+    assert_int_equal(ndps[1]->rounds, 1);
+    assert_int_equal(world.attempts, attempts + 1);
+}
+
+static void groups_follow_the_interfaces_of_an_address(void **state)
+{
+    struct fixture *f = *state;
+
+    world.interfaces[world.count++] = ethernet(2);
+    events(f);
+    declare_on(f, "2001:db8::1", "eth1");
+    assert_true(ndps[1]->groups == 1 && ndps[2]->groups == 0);
+    declare_on(f, "2001:db8::1", "eth2");
+    assert_true(ndps[1]->groups == 0 && ndps[2]->groups == 1);
+    declare(f, 1, "2001:db8::1");
+    assert_true(ndps[1]->groups == 1 && ndps[2]->groups == 1);
+    declare(f, 0);
+    assert_true(ndps[1]->groups == 0 && ndps[2]->groups == 0);
+}
+
 static void gives_up_on_other_errors(void **state)
 {
     struct fixture *f = *state;
@@ -939,6 +974,8 @@ int main(void)
         L2_TEST(sends_in_bounded_turns),
         L2_TEST(waits_when_the_socket_is_full),
         L2_TEST(keeps_to_a_rule_that_changed),
+        L2_TEST(a_withdrawn_address_leaves_both_outboxes),
+        L2_TEST(groups_follow_the_interfaces_of_an_address),
         L2_TEST(a_quiet_node_answers_but_announces_nothing),
         L2_TEST(gives_up_on_other_errors),
         L2_TEST(counts_holders),
