@@ -130,6 +130,7 @@ def test_the_old_node_answers_until_the_new_one_is_served(pair):
     assert elm.status()["waiting"] == []
 
 
+@pytest.mark.quick("A dual-stack IP moves only when the new node's proxy forwards both families")
 @pytest.mark.parametrize("has_v6_pods", [True, False])
 def test_a_dual_stack_service_also_waits_for_the_ipv6_proxy(pair, has_v6_pods):
     """Without an IPv6 endpoint, that proxy would never agree."""
