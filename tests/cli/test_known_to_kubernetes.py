@@ -50,6 +50,14 @@ def test_the_latest_relevant_warning_of_the_pod_is_quoted(cluster):
     assert printed(cluster) == plain
 
 
+def test_the_event_is_that_of_the_failing_pod_whatever_its_message_names(cluster):
+    cluster.pod(name="web-0")
+    cluster.api.objects["pods", "default", "web-0"]["metadata"]["deletionTimestamp"] = ago(1)
+    failing_pod(cluster, state={"waiting": {"reason": "RunContainerError", "message": "Pod web-0 has the volume"}})
+    event(cluster, LIVENESS, 5)
+    assert printed(cluster)[3] == f'Note:  Pod web-1 has the Warning Event "Unhealthy: {LIVENESS}".'
+
+
 def test_an_event_is_short_and_has_no_control_characters(cluster):
     failing_pod(cluster)
     event(cluster, "one\ntwo\x1b[2J\x9b\u202e" + "\u00e9" * 5000, 5)

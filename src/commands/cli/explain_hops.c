@@ -433,17 +433,17 @@ static const struct problem *pod_problem(const struct testing *t, const char *no
     const struct pod_results own = !is_lost && !str_eq(pod->node, node)
                                        ? connect_to_pods(t, pod->node, pod, 1)
                                        : (struct pod_results){0};
+    const char *error =
+        own.tried > 0 ? arena_printf(t->arena, "%s, and node %s cannot either", r->error, pod->node)
+                      : r->error;
 
     if (is_lost && r->refused == 0)
         return node_reports_trouble(&t->plan->reports, pod->node, t->arena);
     if (r->refused == 0 && map_find_str(&t->exec->late, pod->node) != NULL)
         return PROBLEM(t->arena, NODE_UNRESPONSIVE, pod->node);
-    if (own.passed > 0)
-        return PROBLEM(t->arena, POD_NETWORK, node, name, pod->node);
-    return PROBLEM(
-        t->arena, POD_UNREACHABLE, node, name,
-        own.tried > 0 ? arena_printf(t->arena, "%s, and node %s cannot either", r->error, pod->node)
-                      : r->error);
+    return problem_of_pod(own.passed > 0 ? PROBLEM(t->arena, POD_NETWORK, node, name, pod->node)
+                                         : PROBLEM(t->arena, POD_UNREACHABLE, node, name, error),
+                          plan_endpoint_pod(t->service->slices, pod->ip), t->arena);
 }
 
 /* A node that forwards nothing explains the failure, whatever its direct connections do. */

@@ -43,6 +43,13 @@ const struct endpoint *plan_endpoint_with(struct object_list slices, struct ip i
     return NULL;
 }
 
+const char *plan_endpoint_pod(struct object_list slices, struct ip ip)
+{
+    const struct endpoint *e = plan_endpoint_with(slices, ip);
+
+    return e != NULL ? e->pod : NULL;
+}
+
 const char *plan_endpoint_name(struct object_list slices, struct ip ip, uint16_t port,
                                struct arena *a)
 {
@@ -66,7 +73,8 @@ static const struct problem *with_pod(const struct finding *f, struct object_lis
                                       struct arena *a)
 {
     const struct problem *p = f->problem;
-    const char *name = NULL;
+    const struct path_edge *first = NULL;
+    const char *name;
     size_t count = 0;
 
     if (p == NULL || (p->code != PROBLEM_POD_SILENT && p->code != PROBLEM_POD_REFUSES &&
@@ -77,13 +85,15 @@ static const struct problem *with_pod(const struct finding *f, struct object_lis
 
         if (e->hop == HOP_ENDPOINT && e->passed < e->tried && str_eq(e->node, p->args[1]) &&
             count++ == 0)
-            name = plan_endpoint_name(slices, e->endpoint, e->port, a);
+            first = e;
     }
-    if (count > 1)
-        name = arena_printf(a, "%s and others", name);
-    return count > 0 ? problem_new(a, p->code,
-                                   (const char * [PROBLEM_ARGS_MAX + 1]){NULL, p->args[1], name})
-                     : p;
+    if (first == NULL)
+        return p;
+    name = arena_printf(a, "%s%s", plan_endpoint_name(slices, first->endpoint, first->port, a),
+                        count > 1 ? " and others" : "");
+    return problem_of_pod(
+        problem_new(a, p->code, (const char * [PROBLEM_ARGS_MAX + 1]){NULL, p->args[1], name}),
+        plan_endpoint_pod(slices, first->endpoint), a);
 }
 
 /* A packet that the node drops shows no endpoint, but the endpoints that got nothing stand out.

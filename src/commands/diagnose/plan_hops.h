@@ -5,6 +5,7 @@
 #include "diagnose/plan_steps.h"
 
 const struct endpoint *plan_endpoint_with(struct object_list slices, struct ip ip); /* or NULL */
+const char *plan_endpoint_pod(struct object_list slices, struct ip ip); /* its name, "" or NULL */
 /* "Pod web-7c9 on fir (198.18.2.7:8080)" */
 const char *plan_endpoint_name(struct object_list slices, struct ip ip, uint16_t port,
                                struct arena *a);

@@ -168,11 +168,10 @@ const struct problem *plan_why_unannounced(const struct view *v, struct arena *a
         return problem_with(without_speaker(v->plan, node, a), p->cause, a);
     if (p != NULL && p->code == PROBLEM_NO_ELIGIBLE_NODE &&
         (closer = trouble_of_pod_node(v->plan, v->decided, a)) != NULL)
-        return problem_with(/* arguments are clauses, which `brief` has as "cause; next" */
-                            PROBLEM(a, NO_ELIGIBLE_NODE,
-                                    arena_printf(a, "its Pod's node has no live speaker. %.*s",
-                                                 (int)strlen(closer->cause) - 1, closer->cause),
-                                    strchr(closer->brief, '\0') - (strlen(closer->next) - 1)),
+        return problem_with(PROBLEM(a, NO_ELIGIBLE_NODE,
+                                    arena_printf(a, "its Pod's node has no live speaker, as %s",
+                                                 closer->clauses.cause),
+                                    closer->clauses.next),
                             p->cause, a);
     if (p != NULL && p->code == PROBLEM_NO_ADVERTISEMENT &&
         (closer = stray_advertisement(v, a)) == NULL &&

@@ -13,8 +13,7 @@ static bool is_overdue(const json_t *pod)
 
 static const struct problem *published(const json_t *pod, const char *why, struct arena *a)
 {
-    return problem_with(PROBLEM(a, POD_NOT_READY, workload_text(pod, "metadata.name"),
-                                workload_text(pod, "metadata.namespace"), why),
+    return problem_with(workload_blame(pod, why, a),
                         "It gets connections, and the IP stays announced, because the Service sets "
                         "publishNotReadyAddresses",
                         a);
@@ -29,9 +28,10 @@ static const struct problem *starting_problem(const struct endpoint *e, const js
 
     if (pod != NULL && workload_has_ended(pod))
         return published(pod, why != NULL ? why : "is terminating", a);
-    return PROBLEM(a, POD_STARTING,
-                   str_empty(name) ? "an endpoint" : arena_printf(a, "Pod %s", name),
-                   why != NULL ? why : "is not serving yet");
+    return problem_of_pod(PROBLEM(a, POD_STARTING,
+                                  str_empty(name) ? "an endpoint" : arena_printf(a, "Pod %s", name),
+                                  why != NULL ? why : "is not serving yet"),
+                          name, a);
 }
 
 static const struct problem *overdue_problem(const json_t *pod, struct arena *a)

@@ -414,13 +414,19 @@ bool workload_has_ended(const json_t *pod)
            str_eq(phase, "Failed");
 }
 
+const struct problem *workload_blame(const json_t *pod, const char *why, struct arena *a)
+{
+    const char *name = workload_text(pod, "metadata.name");
+
+    return problem_of_pod(
+        PROBLEM(a, POD_NOT_READY, name, workload_text(pod, "metadata.namespace"), why), name, a);
+}
+
 const struct problem *workload_not_ready(const json_t *pod, struct arena *a)
 {
     const char *why = workload_pod_problem(pod, a);
 
-    return why != NULL ? PROBLEM(a, POD_NOT_READY, workload_text(pod, "metadata.name"),
-                                 workload_text(pod, "metadata.namespace"), why)
-                       : NULL;
+    return why != NULL ? workload_blame(pod, why, a) : NULL;
 }
 
 const json_t *workload_worst_pod(const json_t *pods, bool prefers_new, struct arena *a)
@@ -601,15 +607,10 @@ static int64_t rank_of_warning(const json_t *event, const json_t *pod)
 const char *workload_warning(const json_t *pods, const json_t *events, const struct problem *p,
                              struct arena *a)
 {
-    const json_t *pod = NULL, *best = NULL;
-    const char *name = "";
+    const json_t *pod = p != NULL && *p->pod != '\0' ? workload_named(pods, p->pod) : NULL;
+    const json_t *best = NULL;
     char *quote;
 
-    for (size_t i = 0; p != NULL && pod == NULL && i < json_array_size(pods); i++) {
-        name = workload_text(json_array_get(pods, i), "metadata.name");
-        if (strstr(p->text, arena_printf(a, "Pod %s ", name)) != NULL)
-            pod = json_array_get(pods, i);
-    }
     for (size_t i = 0; pod != NULL && i < json_array_size(events); i++) {
         if (rank_of_warning(json_array_get(events, i), pod) < rank_of_warning(best, pod))
             best = json_array_get(events, i);
@@ -620,7 +621,7 @@ const char *workload_warning(const json_t *pods, const json_t *events, const str
         shortened(arena_printf(a, "%s: %s", workload_text(best, "reason"), message_of(best)), a);
     for (char *c = quote; *c != '\0'; c++)
         memset(c, ' ', str_control_len(c));
-    return arena_printf(a, "Pod %s has the Warning Event \"%s\"", name, quote);
+    return arena_printf(a, "Pod %s has the Warning Event \"%s\"", p->pod, quote);
 }
 
 const json_t *workload_named(const json_t *list, const char *name)

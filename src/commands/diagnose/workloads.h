@@ -64,6 +64,8 @@ const char *workload_pod_problem(const json_t *pod, struct arena *a);
 bool workload_pod_fails(const json_t *pod);
 /* It is being deleted, or its containers will not run again. */
 bool workload_has_ended(const json_t *pod);
+/* The problem "Pod NAME `why`". */
+const struct problem *workload_blame(const json_t *pod, const char *why, struct arena *a);
 /* workload_pod_problem as a problem; NULL if the Pod is ready. */
 const struct problem *workload_not_ready(const json_t *pod, struct arena *a);
 /* Among the Pods that have not ended, the first that fails, or else the first that is not ready.
@@ -77,7 +79,7 @@ bool workload_was_ready(const json_t *pod);
 /* It is unready only because it is new, so that its readiness probes are not due yet. Also
  * true if it has just become ready, because a caller's earlier list may not show that. */
 bool workload_is_warming_up(const json_t *pod);
-/* Quotes the latest relevant one of `events` about the Pod that `p` names. NULL without one. */
+/* Quotes the latest relevant one of `events` about p->pod. NULL without one. */
 const char *workload_warning(const json_t *pods, const json_t *events, const struct problem *p,
                              struct arena *a);
 const json_t *workload_named(const json_t *list, const char *name); /* or NULL */

@@ -109,6 +109,9 @@ struct problem *problem_new(struct arena *a, enum problem_code code, const char 
     p->cause = sentence(named, is_capital || named != cause, a);
     p->next = sentence(about(p->args[0], next, a), true, a);
     p->evidence = cause != whole ? sentence(whole, is_capital, a) : "";
+    p->pod = "";
+    p->clauses.cause = named;
+    p->clauses.next = next;
     p->brief = arena_printf(a, "%s; %s", named, next);
     p->text =
         cause != whole ? arena_printf(a, "%s; %s", about(p->args[0], whole, a), next) : p->brief;
@@ -125,6 +128,12 @@ struct problem *problem_with(const struct problem *p, const char *evidence, stru
     return copy;
 }
 
+struct problem *problem_of_pod(struct problem *p, const char *pod, struct arena *a)
+{
+    p->pod = arena_strdup(a, pod != NULL ? pod : "");
+    return p;
+}
+
 struct problem *problem_about(const struct problem *p, const char *subject, struct arena *a)
 {
     struct problem old = *p, *copy;
@@ -132,6 +141,7 @@ struct problem *problem_about(const struct problem *p, const char *subject, stru
     old.args[0] = subject;
     copy = problem_new(a, p->code, old.args);
     copy->evidence = p->evidence;
+    copy->pod = p->pod;
     return copy;
 }
 

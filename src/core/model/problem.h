@@ -24,6 +24,10 @@ struct problem {
     const char *evidence; /* sentences that support the cause, or "" */
     const char *brief;    /* "cause; next", as the end of a line */
     const char *text;     /* likewise, but not shortened: for Events, logs and warnings */
+    const char *pod;      /* the Pod of the Service that the cause names, or "" */
+    struct {
+        const char *cause, *next;
+    } clauses; /* the two halves of `brief`, for use as arguments of another problem */
     const char *args[PROBLEM_ARGS_MAX + 1]; /* from 1 on, as in the texts; 0: problem_about */
 };
 
@@ -34,6 +38,8 @@ struct problem *problem_new(struct arena *a, enum problem_code code, const char 
 
 /* A copy with further evidence, which may be NULL or "", and has no final period. */
 struct problem *problem_with(const struct problem *p, const char *evidence, struct arena *a);
+/* Sets `pod`, which may be NULL and is copied. Returns `p`. */
+struct problem *problem_of_pod(struct problem *p, const char *pod, struct arena *a);
 /* A copy whose cause and next step both name the IP or family, which may take two more words. */
 struct problem *problem_about(const struct problem *p, const char *subject, struct arena *a);
 bool problem_parse(enum problem_code *ret, const char *name);

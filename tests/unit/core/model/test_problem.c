@@ -80,6 +80,19 @@ static void test_a_long_list_fits_into_every_cause(void **state)
     }
 }
 
+static void test_copies_keep_the_pod_and_the_clauses(void **state)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    struct problem *p = PROBLEM(a, POD_NOT_READY, "web-1", "shop", "is stuck.");
+
+    (void)state;
+    assert_string_equal(p->pod, "");
+    p = problem_about(problem_with(problem_of_pod(p, "web-1", a), "More", a), "IPv6", a);
+    assert_string_equal(p->pod, "web-1");
+    assert_string_equal(p->clauses.cause, "for IPv6, Pod web-1 is stuck.");
+    assert_string_equal(p->clauses.next, "run `kubectl describe pod -n shop web-1`");
+}
+
 static void test_a_long_message_becomes_evidence(void **state)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
@@ -132,6 +145,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_long_list_fits_into_every_cause),
+        cmocka_unit_test(test_copies_keep_the_pod_and_the_clauses),
         cmocka_unit_test(test_a_long_message_becomes_evidence),
         cmocka_unit_test(test_a_name_gets_no_capital_letter),
         cmocka_unit_test(test_every_code_survives_a_report),
