@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from lab.folder import endpoints
 from lab.objects import pod
 from test_causes import APP, NAMESPACE, VIP, ago, cluster, printed, ready, remove, server, sessions_down, without_address  # noqa: F401
 from test_own_pods import crashing
@@ -56,6 +57,20 @@ def test_the_event_is_that_of_the_failing_pod_whatever_its_message_names(cluster
     failing_pod(cluster, state={"waiting": {"reason": "RunContainerError", "message": "Pod web-0 has the volume"}})
     event(cluster, LIVENESS, 5)
     assert printed(cluster)[3] == f'Note:  Pod web-1 has the Warning Event "Unhealthy: {LIVENESS}".'
+
+
+@pytest.mark.parametrize("reason", ["DNSConfigForming", "MissingClusterDNS"])
+def test_a_warning_about_dns_does_not_explain_an_unreachable_pod(cluster, reason):
+    cluster.pod()
+    made = endpoints("web", ["elm"])
+    made["endpoints"][0]["targetRef"] = {"kind": "Pod", "name": "web-1"}
+    cluster.api.put("endpointslices", made)
+    edge = {"hop": "endpoint", "node": cluster.owner, "endpoint": "198.18.254.1", "port": 80, "tried": 8, "passed": 0}
+    cluster.report(cluster.prober, "silent", finding={"problem": ["pod-silent", cluster.owner, "an endpoint"], "edges": [edge]})
+    event(cluster, "Nameserver limits were exceeded", 0, reason, about={"uid": ""})
+    assert "Event" not in cluster.expect("broken", "no reply from Pod web-1")
+    event(cluster, LIVENESS, 5, about={"uid": ""})
+    assert LIVENESS in cluster.expect("broken")
 
 
 def test_an_event_is_short_and_has_no_control_characters(cluster):

@@ -600,7 +600,7 @@ static int64_t rank_of_warning(const json_t *event, const json_t *pod)
          age > workload_age(status, "state.running.startedAt")))
         return INT64_MAX; /* it is about another Pod, or about a step that has succeeded since */
     if (strstr(reason, "DNS") != NULL) /* the kubelet repeats these for healthy Pods too */
-        return age + (INT64_C(1) << 41);
+        return INT64_MAX;
     return age + (is_consequence ? INT64_C(1) << 40 : 0);
 }
 
