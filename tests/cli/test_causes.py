@@ -220,7 +220,8 @@ def test_a_published_pod_that_does_not_serve_yet_is_starting(cluster, cause):
 def test_a_published_pod_that_answers_before_it_is_ready(cluster):
     publish_before_serving(cluster, "accepted")
     first, *rest = cluster.ask("explain", "web").out.splitlines()
-    assert first.endswith(f", and answers, but its Pods are not ready (tested: {VIP} on 80/TCP).") and rest == [EARLIER_METALLB]
+    assert first.endswith(f", and answers, but its Pods are not ready (tested: {VIP} on 80/TCP).")
+    assert rest == ["Note:  It is announced only because the Service sets publishNotReadyAddresses.", EARLIER_METALLB]
     cluster.pod(unready_for(86400))
     cluster.expect("healthy")
     status = cluster.ask("status")

@@ -540,6 +540,19 @@ static const char *coverage(const struct evidence *e, bool is_reported, struct a
     return arena_printf(a, "(tested: %s%s)", text_str(&t), text_str(&rest));
 }
 
+/* `starting` is set only if the Service has the field, and Kubernetes writes its EndpointSlices. */
+static const char *effect_of_publishing(const struct service_verdict *v, const struct evidence *e)
+{
+    if (!v->announced || e->starting == NULL ||
+        (v->problem != NULL && v->problem->code == PROBLEM_POD_STARTING)) /* it names the field */
+        return NULL;
+    if (e->lacks_serving && !e->has_node_ips)
+        return "It is announced only because the Service sets publishNotReadyAddresses";
+    if (e->avoids_unready || (v->problem != NULL && v->problem->code != PROBLEM_POD_NOT_READY))
+        return NULL;
+    return "Its unready Pods get connections, because the Service sets publishNotReadyAddresses";
+}
+
 static void add_notes(struct service_verdict *v, const struct evidence *e, struct arena *a)
 {
     const struct ip_evidence *at = v->decisive != NULL ? v->decisive : &(struct ip_evidence){0};
@@ -567,6 +580,7 @@ static void add_notes(struct service_verdict *v, const struct evidence *e, struc
         (v->state == SERVICE_HEALTHY ||
          (v->state == SERVICE_UNTESTED && e->avoids_unready && !v->is_starting)))
         add_note(v, e->failing->brief);
+    add_note(v, effect_of_publishing(v, e));
     if (e->may_await_own_ip && v->problem == e->no_endpoints)
         add_note(v, "If these Pods need the Service's IP to become ready, set "
                     "publishNotReadyAddresses: true on the Service");

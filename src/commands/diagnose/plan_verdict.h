@@ -110,7 +110,7 @@ struct evidence {
     const struct problem *untestable; /* why there are none to probe */
 };
 
-enum { VERDICT_NOTES_MAX = 8 };
+enum { VERDICT_NOTES_MAX = 12 };
 
 struct service_verdict {
     enum service_state state;

@@ -51,8 +51,9 @@ const char *remark_on_service(const struct plan_steps *h, struct arena *a)
     if (e->failing != NULL && h->state == SERVICE_HEALTHY)
         return "it answers, but one of its Pods is failing";
     if (e->starting != NULL && h->state == SERVICE_HEALTHY)
-        return e->lacks_serving ? "it answers, but its Pods are not ready"
-                                : "it answers, but not all of its Pods are ready";
+        return e->lacks_serving
+                   ? "it answers, but its Pods are not ready (publishNotReadyAddresses)"
+                   : "it answers, but not all of its Pods are ready";
     return e->source_ranges != NULL
                ? arena_printf(a, "only clients in %s may connect", e->source_ranges)
                : NULL;
