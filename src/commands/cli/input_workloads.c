@@ -77,6 +77,8 @@ static void want_service(struct workload_reading *r, const struct plan *p, size_
     if (r->detailed++ >= DETAILED_MAX)
         return;
     want(r, LIST_PODS, s->service);
+    json_object_set_new(r->lists, workloads_path(LIST_SLICE_VERSIONS, s->service, r->arena),
+                        workloads_versions(s->slices));
     want(r, LIST_WARNINGS, s->service);
     if (is_ready) {
         want(r, LIST_SERVICE, s->service);

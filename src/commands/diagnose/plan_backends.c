@@ -4,6 +4,7 @@
 #include "diagnose/own_pods.h"
 #include "diagnose/plan_answers.h"
 #include "diagnose/plan_unready.h"
+#include "diagnose/stale_slices.h"
 #include "diagnose/workloads.h"
 #include "model/selector.h"
 #include "model/service_parts.h"
@@ -491,15 +492,30 @@ static bool suspect_proxies(struct plan_steps *h, const struct plan *p, enum obj
     return false;
 }
 
+/* A Pod that is missing does not explain why connections to the other ones fail. */
+static void suspect_stale(struct plan_steps *h, struct stale_slices stale)
+{
+    const struct problem *dead = stale.gone != NULL ? stale.gone : stale.unready;
+
+    h->evidence.stale_slices = stale.missing != NULL ? stale.missing : stale.unready;
+    if (h->evidence.stale_slices != NULL)
+        (void)plan_step_problem(h, "endpoint", MARK_ATTENTION, h->evidence.stale_slices);
+    if (dead != NULL)
+        plan_suspect(h, (struct suspect){.problem = dead, .when = IF_PORT_FAILS});
+}
+
 void plan_explain_backends(struct plan_steps *h, const struct view *v)
 {
     const json_t *pods = workloads_list(v->plan, LIST_PODS, v->service, h->arena);
+    const struct stale_slices stale = stale_slices_find(v, h->arena);
 
     h->evidence.pods = pods;
     h->evidence.warnings = workloads_list(v->plan, LIST_WARNINGS, v->service, h->arena);
     if (!plan_has_ready_endpoint(v->slices)) {
         h->evidence.lacks_endpoints = true;
-        if (v->service->service.selector.count > 0)
+        if (stale.missing != NULL)
+            h->evidence.no_endpoints = plan_step_problem(h, "endpoint", MARK_BROKEN, stale.missing);
+        else if (v->service->service.selector.count > 0)
             explain_no_endpoints(h, v, pods);
         else if (v->slices.count == 0)
             h->evidence.no_endpoints =
@@ -510,6 +526,7 @@ void plan_explain_backends(struct plan_steps *h, const struct view *v)
         plan_suspect(h,
                      (struct suspect){.problem = PROBLEM(h->arena, OTHER_PROXY, LABEL_PROXY_NAME),
                                       .when = IF_PORT_FAILS});
+    suspect_stale(h, stale);
     suspect_slices(h, v);
     explain_ports(h, v, first_live(pods));
     suspect_nodes(h, v);

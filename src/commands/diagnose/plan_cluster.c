@@ -478,6 +478,7 @@ static const struct problem *root_of(const struct cluster_status *s, const struc
         return h->decisive->defect;
     if (e->defect != NULL || h->decisive->partial_defect != NULL || e->failing != NULL ||
         cause_is_conflict(h->cause) || h->problem->code == PROBLEM_EXTERNAL_ENDPOINT ||
+        h->problem->code == PROBLEM_STALE_SLICES ||
         (root == NULL && h->problem->code == PROBLEM_POD_NOT_READY))
         return NULL;
     return root != NULL ? root : failed_hop(&h->decisive->result.finding, slices, h->arena);

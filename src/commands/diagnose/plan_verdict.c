@@ -581,6 +581,8 @@ static void add_notes(struct service_verdict *v, const struct evidence *e, struc
          (v->state == SERVICE_UNTESTED && e->avoids_unready && !v->is_starting)))
         add_note(v, e->failing->brief);
     add_note(v, effect_of_publishing(v, e));
+    if (e->stale_slices != NULL && (v->problem == NULL || v->problem->code != PROBLEM_STALE_SLICES))
+        add_note(v, arena_printf(a, "Warning: %s", e->stale_slices->brief));
     if (e->may_await_own_ip && v->problem == e->no_endpoints)
         add_note(v, "If these Pods need the Service's IP to become ready, set "
                     "publishNotReadyAddresses: true on the Service");

@@ -83,6 +83,7 @@ struct evidence {
     const char *scaled_down;              /* one of its workloads, while no Pod serves */
     const struct problem *no_endpoints;   /* why no endpoint is ready */
     bool may_await_own_ip;                /* its Pods may need publishNotReadyAddresses */
+    const struct problem *stale_slices;   /* they have long disagreed with the Pods */
     const struct problem *portless;       /* its own EndpointSlices have no ports */
     bool needs_ports;                     /* then nothing can be served */
     const struct problem *defect;         /* why all connections to some port must fail */

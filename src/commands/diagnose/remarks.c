@@ -22,6 +22,8 @@ const char *remark_on_service(const struct plan_steps *h, struct arena *a)
 
     if (h->state == SERVICE_IDLE)
         return remark_gist(h->problem->brief, a);
+    if (e->stale_slices != NULL)
+        return "its EndpointSlices disagree with its Pods, so check kube-controller-manager";
     if (h->is_starting)
         return e->failing != NULL ? "one of its Pods is failing"
                : h->problem->code == PROBLEM_POD_NOT_READY && h->problem != e->overdue

@@ -65,6 +65,8 @@ const char *workloads_path(enum workload_list list, const struct object *service
     case LIST_NODE:
         return arena_printf(a, "/api/v1/nodes?fieldSelector=metadata.name%%3D%s",
                             service->meta.name);
+    case LIST_SLICE_VERSIONS:
+        return arena_printf(a, "versions of %s/%s", service->meta.namespace, part_service(service));
     case LIST_PODS_ANYWHERE:
         return arena_printf(a, "/api/v1/%s&limit=5", pods_query(service, a));
     case LIST_PODS:
@@ -95,6 +97,15 @@ const json_t *workloads_object(const struct plan *p, enum workload_list list,
 {
     return item_with(workloads_list(p, list, o, a), "metadata.name",
                      list == LIST_SERVICE ? part_service(o) : o->meta.name);
+}
+
+json_t *workloads_versions(struct object_list objects)
+{
+    json_t *versions = json_array();
+
+    for (size_t i = 0; i < objects.count; i++)
+        json_array_append_new(versions, json_string(objects.items[i]->meta.resource_version));
+    return versions;
 }
 
 const json_t *workload_at(const json_t *o, const char *path)
@@ -477,6 +488,15 @@ int64_t workload_unready_s(const json_t *pod)
     const int64_t now = time(NULL);
 
     return since == NULL ? -1 : seconds_of(since) < now ? now - seconds_of(since) : 0;
+}
+
+int64_t workload_readiness_age(const json_t *pod)
+{
+    const json_t *ready = item_with(workload_at(pod, "status.conditions"), "type", "Ready");
+
+    return *workload_text(ready, "lastTransitionTime") != '\0'
+               ? workload_age(ready, "lastTransitionTime")
+               : 0;
 }
 
 /* --- the past of a Pod --- */

@@ -19,14 +19,15 @@ enum workload_list {
     LIST_DEPLOYMENTS,
     LIST_STATEFUL_SETS,
     LIST_POLICIES,
-    LIST_OWN_PODS,      /* all in the namespace of `service`, which is SteelLB's */
-    LIST_REFUSALS,      /* the FailedCreate Events there */
-    LIST_LEASE,         /* the controller's there, but only if it is stale */
-    LIST_WARNINGS,      /* the Warning Events of the Pods in the namespace of `service` */
-    LIST_SERVICE,       /* the model does not keep the names of target ports */
-    LIST_NODE,          /* nor the taints of a Node, which is passed as `service` */
-    LIST_PODS,          /* those that the Service selects */
-    LIST_PODS_ANYWHERE, /* a few with those labels, from all namespaces */
+    LIST_OWN_PODS,       /* all in the namespace of `service`, which is SteelLB's */
+    LIST_REFUSALS,       /* the FailedCreate Events there */
+    LIST_LEASE,          /* the controller's there, but only if it is stale */
+    LIST_WARNINGS,       /* the Warning Events of the Pods in the namespace of `service` */
+    LIST_SERVICE,        /* the model does not keep the names of target ports */
+    LIST_NODE,           /* nor the taints of a Node, which is passed as `service` */
+    LIST_PODS,           /* those that the Service selects */
+    LIST_SLICE_VERSIONS, /* not read: workloads_versions of its slices, before the Pods were read */
+    LIST_PODS_ANYWHERE,  /* a few with those labels, from all namespaces */
 };
 
 /* `service` may be NULL for the lists before LIST_DEPLOYMENTS. */
@@ -37,6 +38,8 @@ const json_t *workloads_list(const struct plan *p, enum workload_list list,
 /* The object itself, from LIST_SERVICE or LIST_NODE; or NULL. */
 const json_t *workloads_object(const struct plan *p, enum workload_list list,
                                const struct object *o, struct arena *a);
+/* A new array with the resourceVersion of each object. */
+json_t *workloads_versions(struct object_list objects);
 
 /* The member at a path like "spec.nodeName", or NULL; as a string, or "". */
 const json_t *workload_at(const json_t *o, const char *path);
@@ -74,6 +77,8 @@ const json_t *workload_worst_pod(const json_t *pods, bool prefers_new, struct ar
 /* When the Pod became unready; "" if that is not known, and NULL if it is ready. */
 const char *workload_unready_since(const json_t *pod);
 int64_t workload_unready_s(const json_t *pod); /* the seconds since then, or 0 and -1 */
+/* The seconds since the condition Ready has changed, or 0 if that is not known. */
+int64_t workload_readiness_age(const json_t *pod);
 /* It is unready, but has been ready since its node booted. Restarts of containers do not count. */
 bool workload_was_ready(const json_t *pod);
 /* It is unready only because it is new, so that its readiness probes are not due yet. Also

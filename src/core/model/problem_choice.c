@@ -13,8 +13,9 @@ enum {
     POD_NETWORK = 1 << 7,
     POD_PORT = 1 << 8,
     NEXT_HOP = 1 << 9, /* the router cannot resolve it, and replies with an ICMP error */
+    SLICES = 1 << 10,  /* the proxy has an endpoint that is gone */
 
-    IN_NODE = NODE | FIREWALL | PROXY | POLICY | POD_NETWORK,
+    IN_NODE = NODE | FIREWALL | PROXY | POLICY | POD_NETWORK | SLICES,
     AFTER_LINK = IN_NODE | POD_PORT,
 };
 
@@ -44,15 +45,15 @@ static const struct {
     [PROBLEM_NODE_WITHOUT_RULES] = {.open = NODE | PROXY},
     [PROBLEM_NODE_REFUSES] = {.open = AFTER_LINK},
     [PROBLEM_POD_SILENT] = {.open = AFTER_LINK},
-    [PROBLEM_POD_REFUSES] = {.open = NODE | PROXY | POD_PORT},
+    [PROBLEM_POD_REFUSES] = {.open = NODE | PROXY | POD_PORT | SLICES},
 
     /* Connections of `explain`. */
     [PROBLEM_POD_UNREACHABLE] = {.open = AFTER_LINK},
     [PROBLEM_NODE_UNRESPONSIVE] = {.blames = NODE},
     [PROBLEM_POD_NETWORK] = {.open = POLICY, .blames = POD_NETWORK},
-    [PROBLEM_PROXY_WITHOUT_RULES] = {.open = NODE | PROXY},
-    [PROBLEM_FORWARDING_BLOCKED] = {.open = POLICY, .blames = FIREWALL},
-    [PROBLEM_LOCAL_NOT_FORWARDED] = {.open = NODE | PROXY | POLICY, .blames = PROXY},
+    [PROBLEM_PROXY_WITHOUT_RULES] = {.open = NODE | PROXY | SLICES},
+    [PROBLEM_FORWARDING_BLOCKED] = {.open = POLICY | SLICES, .blames = FIREWALL},
+    [PROBLEM_LOCAL_NOT_FORWARDED] = {.open = NODE | PROXY | POLICY | SLICES, .blames = PROXY},
     [PROBLEM_CANNOT_CONNECT] = {.open = CLIENT | ROUTER},
     [PROBLEM_ROUTED_ELSEWHERE] = {.blames = CLIENT},
     [PROBLEM_REDIRECTED] = {.blames = CLIENT},
@@ -69,6 +70,7 @@ static const struct {
     [PROBLEM_SPEAKER_NOT_READY] = {.blames = NODE},
     [PROBLEM_OTHER_PROXY] = {.blames = PROXY},
     [PROBLEM_SLICE_WITHOUT_PORTS] = {.blames = PROXY},
+    [PROBLEM_STALE_SLICES] = {.blames = SLICES},
     [PROBLEM_NO_PROXY] = {.blames = PROXY},
     [PROBLEM_PROXY_NOT_READY] = {.blames = PROXY},
     [PROBLEM_NETWORK_POLICY] = {.blames = POLICY},
