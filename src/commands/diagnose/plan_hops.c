@@ -96,46 +96,101 @@ static const struct problem *with_pod(const struct finding *f, struct object_lis
         plan_endpoint_pod(slices, first->endpoint), a);
 }
 
+/* The endpoints to which a node should send connections, and has sent none. */
+struct unreached {
+    const char *names[PODS_NAMED];
+    const char *pod;  /* of the first */
+    size_t count;     /* of all, which may be more than are named */
+    size_t total;     /* with the other endpoints */
+    size_t forwarded; /* connections */
+};
+
 /* A packet that the node drops shows no endpoint, but the endpoints that got nothing stand out.
  * Endpoints on the node itself may be invisible, because no packet is forwarded to them. */
-static void add_unreached(struct text *t, const struct finding *f, const struct path_edge *proxy,
-                          const struct decide_service *s, struct arena *a)
+static struct unreached unreached_by(const struct finding *f, const struct path_edge *proxy,
+                                     const struct decide_service *s, struct arena *a)
 {
-    const char *names[PODS_NAMED];
-    size_t total = 0, count = 0, forwarded = 0;
+    struct unreached u = {0};
 
     for (size_t i = 0; i < f->edge_count; i++) {
         if (f->edges[i].hop == HOP_ENDPOINT && str_eq(f->edges[i].node, proxy->node))
-            forwarded += f->edges[i].tried;
+            u.forwarded += f->edges[i].tried;
     }
     ENDPOINT_EACH (s->slices, e) {
         bool is_local = str_eq(e->node, proxy->node);
 
         if (!is_target(e, f->ip) || (decide_is_local(s) && !is_local))
             continue;
-        total++;
-        if (count < PODS_NAMED && edge_to(f, proxy->node, ip_of(e)) == NULL &&
-            !(is_local && forwarded < proxy->passed))
-            names[count++] = plan_endpoint_name(s->slices, ip_of(e), 0, a);
+        u.total++;
+        if (edge_to(f, proxy->node, ip_of(e)) != NULL || (is_local && u.forwarded < proxy->passed))
+            continue;
+        u.pod = u.count == 0 ? e->pod : u.pod;
+        if (u.count < PODS_NAMED)
+            u.names[u.count] = plan_endpoint_name(s->slices, ip_of(e), 0, a);
+        u.count++;
     }
-    if (count == 0 || proxy->tried < TRIES_EACH * total)
-        return;
-    text_printf(t, ". No connection left %s for ", proxy->node);
-    text_add_names(t, names, count);
+    return u;
+}
+
+/* Whether those endpoints explain what the node loses. A rate limit would also cut the share of
+ * the other ones. */
+static bool explains_loss(const struct unreached *u, const struct path_edge *proxy)
+{
+    return u->forwarded >= proxy->passed &&
+           2 * (size_t)proxy->passed * u->total >= proxy->tried * (u->total - u->count);
+}
+
+/* A node whose hand-written endpoints are all gone looks like one that drops every packet. Its own
+ * connections refute that only if they cannot have gone to another node. */
+static bool may_lack_endpoints(const struct finding *f, const struct unreached *u,
+                               const struct decide_service *s, struct arena *a)
+{
+    const enum problem_code code = f->problem->code;
+
+    if (!decide_is_local(s) || s->service->service.selector.count > 0)
+        return false;
+    if (code == PROBLEM_FORWARDING_BLOCKED || code == PROBLEM_LOCAL_NOT_FORWARDED)
+        return endpoint_pods(s->slices, f->ip.family, endpoint_is_staying, a).count > u->total;
+    return code == PROBLEM_NODE_DROPS || code == PROBLEM_NODE_REJECTS ||
+           code == PROBLEM_PROXY_WITHOUT_RULES;
+}
+
+/* Returns whether the finding has changed. */
+static bool name_unreached(struct finding *f, const struct path_edge *proxy,
+                           const struct decide_service *s, struct arena *a)
+{
+    const struct unreached u = unreached_by(f, proxy, s, a);
+    bool is_cause = f->problem != NULL && str_eq(f->problem->args[1], proxy->node);
+
+    if (u.count == 0)
+        return false;
+    if (proxy->passed == 0) {
+        if (!is_cause || !may_lack_endpoints(f, &u, s, a))
+            return false;
+    } else if (f->cause != CAUSE_DEGRADED || proxy->tried < TRIES_EACH * u.total) {
+        return false;
+    } else {
+        is_cause =
+            is_cause && f->problem->code == PROBLEM_NODE_DROPS_SOME && explains_loss(&u, proxy);
+    }
+    f->text = arena_printf(a, "%s. No connection left %s for %s", f->text, proxy->node,
+                           problem_names(u.names, u.count < PODS_NAMED ? u.count : PODS_NAMED, a));
+    if (is_cause)
+        f->problem = problem_of_pod(
+            PROBLEM(a, ENDPOINT_UNREACHED, proxy->node,
+                    arena_printf(a, "%s%s", u.names[0], u.count > 1 ? " and others" : "")),
+            u.pod, a);
+    return true;
 }
 
 void plan_hops_name(struct finding *f, const struct decide_service *s, struct arena *a)
 {
-    CLEANUP(text_done) struct text more = {0};
-
     for (size_t i = 0; i < f->edge_count; i++) {
         const struct path_edge *e = &f->edges[i];
 
-        if (e->hop == HOP_PROXY && f->cause == CAUSE_DEGRADED && e->passed > 0 &&
-            e->passed < e->tried && more.len == 0)
-            add_unreached(&more, f, e, s, a);
+        if (e->hop == HOP_PROXY && e->passed < e->tried && name_unreached(f, e, s, a))
+            break;
     }
-    f->text = arena_printf(a, "%s%s", f->text, text_str(&more));
     f->problem = with_pod(f, s->slices, a);
 }
 

@@ -41,6 +41,7 @@ static const struct {
     [PROBLEM_LOST_SOMEWHERE] = {.open = ROUTER | FIREWALL},
     [PROBLEM_NODE_DROPS] = {.open = IN_NODE},
     [PROBLEM_NODE_DROPS_SOME] = {.open = IN_NODE},
+    [PROBLEM_ENDPOINT_UNREACHED] = {.open = IN_NODE},
     [PROBLEM_NODE_REJECTS] = {.open = IN_NODE},
     [PROBLEM_NODE_WITHOUT_RULES] = {.open = NODE | PROXY},
     [PROBLEM_NODE_REFUSES] = {.open = AFTER_LINK},
