@@ -339,6 +339,29 @@ def test_a_bridge_of_the_node_overlaps_the_subnet_of_the_client(lab):
     assert said["status"] == 1 and "route to the client" in said["verdict"], said["verdict"]
 
 
+def test_two_interfaces_in_one_subnet(lab):
+    """Either interface may win the race of the ARP replies. Here, the second one always does."""
+    ip, net = "203.0.113.199", lab.net
+    owner = natural_owner(ip, NODES)
+    lab.publish("two-links", ip, facts("healthy")["port"])
+    until(lambda: lab.explain("two-links", "yes")["cause"] == "accepted", PATIENCE, "the first probe", step=0.5)
+    net.veth(owner, "eth2", "lan", "second")
+    try:
+        net.run(owner, "sysctl", "-qw", "net.ipv4.conf.eth2.rp_filter=1")
+        net.run("lan", "ip", "link", "set", "second", "master", "br0")
+        net.run(owner, "ip", "address", "add", "203.0.113.99/24", "dev", "eth2", "metric", "200")
+        net.run("lan", "nft", f"add rule bridge t passes iifname {owner} arp saddr ip {ip} drop")
+        until(lambda: lab.explain("two-links", "yes")["summary"]["code"] == "probes-filtered", PATIENCE, "the background test", step=0.5)
+        cause = lab.explain("two-links")["summary"]["cause"]
+        assert "rp_filter" in cause and "firewall" in cause, cause
+        net.run(owner, "sysctl", "-qw", "net.ipv4.conf.eth2.rp_filter=2")
+        assert lab.explain("two-links")["cause"] == "accepted"
+        net.run(owner, "nft", f"add rule inet t arrives ip daddr {ip} drop")
+        assert "rp_filter" not in lab.explain("two-links")["verdict"]
+    finally:
+        net.run(owner, "ip", "link", "del", "eth2")
+
+
 def test_only_ports_of_selected_pods_are_probed_directly(lab):
     """A hand-written EndpointSlice lists another host, and another port of a real Pod."""
     port = facts("healthy")["port"]

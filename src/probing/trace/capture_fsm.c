@@ -400,6 +400,8 @@ struct capture_summary capture_fsm_summary(const struct capture_fsm *c, struct m
             s.clients_waiting++;
         if (!f->is_probe && is_served(c, f, now))
             s.clients_served++;
+        if (f->is_probe && fates[i] == FATE_DROPPED)
+            s.probe_link = f->link;
         s.has_dsr |= fates[i] == FATE_PASSED && f->out.syns == 0;
     }
     tally_endpoints(&s, c, fates);

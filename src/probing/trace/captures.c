@@ -18,7 +18,7 @@ struct request {
     struct request *next;
     struct captures *all;
     uint32_t id;
-    struct ip ip;
+    struct ip ip, prober;
     struct capture *capture; /* NULL: finished */
     struct capture_summary summary;
     struct timer expiry;
@@ -60,13 +60,27 @@ static struct request *start(struct captures *all, const struct trace_message *m
     if (all->closer == NULL && worker_new(&all->closer, o->base, &err) < 0)
         all->closer = NULL;
     r = xcalloc(1, sizeof(*r));
-    *r = (struct request){
-        .next = all->requests, .all = all, .id = m->id, .ip = m->target.ip, .capture = capture};
+    *r = (struct request){.next = all->requests,
+                          .all = all,
+                          .id = m->id,
+                          .ip = m->target.ip,
+                          .prober = m->target.prober,
+                          .capture = capture};
     timer_init(&r->expiry, o->base, LOOP_PRIORITY_WORK, request_free, r);
     timer_in(&r->expiry, ABANDONED_NS);
     all->requests = r;
     all->count++;
     return r;
+}
+
+/* Whether rp_filter drops the packets of `from` that arrive on that link. */
+static bool is_filtered(const struct captures_options *o, struct ip from, uint32_t link)
+{
+    struct route_reply route;
+
+    return from.family == IP_V4 && link != 0 &&
+           routes_ask(o->routes, &(struct route_question){.to = from}, &route) &&
+           route.ifindex != link && reverse_path_of(link) >= REVERSE_PATH_STRICT;
 }
 
 static void finish(struct request *r)
@@ -82,9 +96,8 @@ static void finish(struct request *r)
                                             : "/proc/sys/net/ipv6/conf/all/forwarding");
     s->lacks_route = s->client.family != IP_NONE &&
                      !routes_ask(o->routes, &(struct route_question){.to = s->client}, &route);
-    s->is_filtered = s->client.family == IP_V4 && !s->lacks_route &&
-                     route.ifindex != s->client_link &&
-                     reverse_path_of(s->client_link) >= REVERSE_PATH_STRICT;
+    s->is_filtered = is_filtered(o, s->client, s->client_link);
+    s->filters_probes = is_filtered(o, r->prober, s->probe_link);
     timer_in(&r->expiry, REPEAT_NS);
 }
 

@@ -21,6 +21,20 @@ static const struct problem *before_nodes(const struct path_evidence *e,
                    e->is_bgp ? "the BGP import policy, " : "");
 }
 
+/* In Layer 2 mode, the packets come in on a second interface of the subnet, or on the pool's link.
+ */
+static const struct problem *reverse_path(const struct path_evidence *e,
+                                          const struct broken_hop *hop, struct arena *a)
+{
+    const char *both = e->is_bgp ? "" : ". If two interfaces are in that subnet, set it for both";
+    const char *gateway = e->is_bgp || !hop->is_of_clients
+                              ? ""
+                              : ". If the L2Advertisement lacks steellb.io/gateway, add it";
+
+    return PROBLEM(a, REVERSE_PATH, hop->node->name, ip_format(hop->node->summary.client).s,
+                   arena_printf(a, "%s%s", both, gateway));
+}
+
 static const struct problem *dropped(const struct path_evidence *e, const struct broken_hop *hop,
                                      struct arena *a)
 {
@@ -33,15 +47,19 @@ static const struct problem *dropped(const struct path_evidence *e, const struct
                        is_v4 ? "net.ipv4.ip_forward" : "net.ipv6.conf.all.forwarding");
     if (hop->is_of_clients && s->lacks_route)
         return PROBLEM(a, NO_ROUTE_BACK, node);
-    if (hop->is_of_clients && s->is_filtered)
-        return PROBLEM(a, REVERSE_PATH, node, ip_format(s->client).s,
-                       e->is_bgp ? ""
-                                 : ". If the L2Advertisement lacks steellb.io/gateway, add it");
+    if (s->is_filtered &&
+        (hop->is_of_clients || (s->clients[FATE_DROPPED] > 0 && s->probes[FATE_PASSED] == 0)))
+        return reverse_path(e, hop, a);
     if (hop->is_of_clients)
         return PROBLEM(a, CLIENT_DROPPED, node, ip_format(s->client).s,
                        e->is_restricted ? "loadBalancerSourceRanges, " : "");
     if (s->probes[FATE_PASSED] > 0)
         return PROBLEM(a, NODE_DROPS_SOME, node);
+    if (s->filters_probes) /* clients may come in on another interface, and fail for another reason
+                            */
+        return PROBLEM(
+            a, PROBES_FILTERED, node,
+            e->is_bgp ? "" : ", or list only one interface of that subnet in the L2Advertisement");
     return PROBLEM(a, NODE_DROPS, node, ip_format(e->target.ip).s,
                    is_v4 ? "" : " and incoming ICMPv6 (Neighbor Discovery)",
                    e->target.keeps_source

@@ -69,6 +69,8 @@ struct capture_summary {
     bool cannot_forward;  /* the sysctl for IP forwarding is off */
     bool lacks_route;     /* to `client` */
     bool is_filtered;     /* rp_filter drops the packets of `client` */
+    bool filters_probes;  /* likewise, those of the prober */
     bool is_asymmetric;   /* the replies to `client` leave on another link than `client_link` */
     uint32_t client_link; /* the ifindex on which its packets arrive; not sent to other nodes */
+    uint32_t probe_link;  /* likewise, of a probe that was dropped; or 0 */
 };

@@ -10,7 +10,7 @@
 
 enum { KEEPS_SOURCE = 1, REQUESTED = 2 };
 enum { PARTIAL = 1, DSR = 2, NEXT_HOP = 4, CANNOT_FORWARD = 8, LACKS_ROUTE = 16 };
-enum { FILTERED = 32, ASYMMETRIC = 64 }; /* builds before 0.2.0 ignore these flags */
+enum { FILTERED = 32, ASYMMETRIC = 64, FILTERS_PROBES = 128 }; /* earlier builds ignore these */
 
 static void write_target(struct wr *w, const struct capture_target *t)
 {
@@ -45,7 +45,8 @@ static void write_summary(struct wr *w, const struct capture_summary *s)
 {
     wr_u8(w, (uint8_t)(s->is_partial * PARTIAL | s->has_dsr * DSR | s->is_next_hop * NEXT_HOP |
                        s->cannot_forward * CANNOT_FORWARD | s->lacks_route * LACKS_ROUTE |
-                       s->is_filtered * FILTERED | s->is_asymmetric * ASYMMETRIC));
+                       s->is_filtered * FILTERED | s->is_asymmetric * ASYMMETRIC |
+                       s->filters_probes * FILTERS_PROBES));
     for (int i = 0; i < FATES; i++) {
         wr_u16(w, s->probes[i]);
         wr_u16(w, s->clients[i]);
@@ -84,6 +85,7 @@ static bool read_summary(struct capture_summary *s, struct rd *r)
     s->cannot_forward = (flags & CANNOT_FORWARD) != 0;
     s->lacks_route = (flags & LACKS_ROUTE) != 0;
     s->is_filtered = (flags & FILTERED) != 0;
+    s->filters_probes = (flags & FILTERS_PROBES) != 0;
     s->is_asymmetric = (flags & ASYMMETRIC) != 0;
     for (int i = 0; i < FATES; i++) {
         s->probes[i] = rd_u16(r);

@@ -122,6 +122,21 @@ static void a_second_link_is_named_only_on_evidence(void **state)
     expect(CAUSE_SILENT, "steellb.io/gateway");
 }
 
+static void two_interfaces_in_one_subnet(void **state)
+{
+    (void)state;
+    probes(64, FATE_DROPPED);
+    expect(CAUSE_NOT_PROBED, "Check that the firewall of that node");
+    oak->filters_probes = true;
+    expect(CAUSE_NOT_PROBED, "rp_filter drops them, and a firewall may also do so");
+    clients(0, 5, 5);
+    expect(CAUSE_SILENT, "rp_filter drops them, and a firewall may also do so");
+    oak->is_filtered = true;
+    expect(CAUSE_SILENT, "If two interfaces are in that subnet, set it for both");
+    probes(32, FATE_DROPPED); /* the filter would drop all of them */
+    expect(CAUSE_DEGRADED, "does not forward all of them");
+}
+
 static void stray_clients_are_no_outage(void **state)
 {
     (void)state;
@@ -178,6 +193,7 @@ int main(void)
         cmocka_unit_test(only_the_policy_local_lets_a_pod_tell_probes_from_clients),
         cmocka_unit_test(a_balancing_node_is_not_blamed_for_the_pods_of_others),
         cmocka_unit_test(a_second_link_is_named_only_on_evidence),
+        cmocka_unit_test(two_interfaces_in_one_subnet),
         cmocka_unit_test(stray_clients_are_no_outage),
         cmocka_unit_test(loss_before_the_node_needs_a_complete_capture),
         cmocka_unit_test(a_node_without_a_session_is_no_next_hop),
