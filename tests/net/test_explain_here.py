@@ -234,3 +234,17 @@ def test_any_live_node_forwards_with_the_policy_cluster(desk, is_lost):
     done = desk.ask("explain", "web", "-o", "json")
     assert "has a route that sends the packets for 198.51.100.1 to node oak" in done.json["verdict"]
     assert ("has a route" in done.json["summary"]["cause"]) == is_lost
+
+
+@pytest.mark.parametrize("is_alone", [True, False])
+def test_no_other_node_can_test_arp(desk, is_alone):
+    cluster = desk.cluster
+    cluster.report(cluster.prober)
+    for name in (cluster.prober, cluster.third) if is_alone else ():
+        cluster.api.delete("nodes", name)
+        cluster.api.delete("pods", f"speaker-{name}", NAMESPACE)
+    advice = f"run `steellb probe {VIP}` as root"
+    assert (advice in desk.ask("status", "-o", "json").json["services"][0]["verdict"]) == is_alone
+    desk.net.run("nodes", "ip", "address", "del", VIP + "/24", "dev", "eth0")
+    summary = desk.ask("explain", "web", "-o", "json").json["summary"]
+    assert summary["code"] == "cannot-connect" and (advice in summary["next"]) == is_alone

@@ -235,14 +235,18 @@ static void note_failure(const struct testing *t, size_t service, const struct o
                          const char *target)
 {
     const struct prefix host = prefix_of(own->source, (uint8_t)ip_bits(own->source.family));
+    const char *advice =
+        own->is_refused ? NULL : plan_probe_advice(t->plan, service, own->ip, t->arena);
     struct ip_evidence *e = t->at;
 
     plan_step_add(t->steps, "client", MARK_ATTENTION, "this machine cannot connect to %s (%s)",
                   target, own->error);
-    e->not_from_here = is_allowed(&t->service->service->service, own->source)
-                           ? PROBLEM(t->arena, CANNOT_CONNECT, ip_format(own->ip).s,
-                                     arena_printf(t->arena, "%u", own->port), own->error)
-                           : PROBLEM(t->arena, CLIENT_EXCLUDED, ip_format(own->source).s);
+    e->not_from_here =
+        is_allowed(&t->service->service->service, own->source)
+            ? PROBLEM(t->arena, CANNOT_CONNECT, ip_format(own->ip).s,
+                      arena_printf(t->arena, "%u", own->port), own->error,
+                      advice != NULL ? arena_printf(t->arena, "%s. Then ", advice) : "")
+            : PROBLEM(t->arena, CLIENT_EXCLUDED, ip_format(own->source).s);
     e->not_from_here = problem_choose(e->not_from_here, routed_elsewhere(t, own->ip));
     e->not_from_here = problem_choose(e->not_from_here, wrong_next_hop(t, service, own->ip));
     if (!own->is_refused) /* a router may send this machine, but no probe, to the dead node */

@@ -30,6 +30,19 @@ static const char *planned_asker(const struct plan *p, size_t service, const cha
     return p->cfg->nodes.items[askers.nodes[0]];
 }
 
+const char *plan_probe_advice(const struct plan *p, size_t service, struct ip ip, struct arena *a)
+{
+    const char *why_not;
+
+    if (planned_asker(p, service, &why_not) != NULL || p->cfg == NULL ||
+        plan_owner(p, service) == NULL)
+        return NULL;
+    return arena_printf(
+        a,
+        "run `steellb probe %s` as root on a client in the node's subnet, which shows whether the network filters %s, as Wi-Fi can",
+        ip_format(ip).s, ip.family == IP_V4 ? "ARP" : "NDP");
+}
+
 const char *plan_service_key(const struct plan *p, size_t service, struct arena *a)
 {
     const struct object *o = p->allocations[service].service;
@@ -179,11 +192,13 @@ static const struct problem *not_probed(const struct plan *p, size_t service, st
 {
     const struct asker asker = plan_asker(p, service, ip, a);
     const struct speaker_report *report = node_reports_of(&p->reports, asker.node);
-    const char *state = "has no report";
+    const char *state = "has no report", *advice = plan_probe_advice(p, service, ip, a);
 
-    if (!p->is_cluster || asker.node == NULL)
-        return PROBLEM(a, NOT_PROBED, ip_format(ip).s,
-                       p->is_cluster ? asker.why_not : from->not_probed);
+    if (!p->is_cluster)
+        return PROBLEM(a, NOT_PROBED, ip_format(ip).s, from->not_probed);
+    if (asker.node == NULL)
+        return PROBLEM(a, NOT_PROBED, ip_format(ip).s, asker.why_not,
+                       advice != NULL ? arena_printf(a, ". If that fails, %s", advice) : "");
     if (report != NULL)
         state = report->probe_interval_ms > 0 ? "reports none yet"
                                               : "does not probe (--probe-interval)";

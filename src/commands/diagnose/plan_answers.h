@@ -30,6 +30,8 @@ struct asker {
 
 /* Speakers know of failures before the objects do, so their reports come before the plan. */
 struct asker plan_asker(const struct plan *p, size_t service, struct ip ip, struct arena *a);
+/* A clause that points to `steellb probe` if no other node tests this Layer 2 IP; or NULL. */
+const char *plan_probe_advice(const struct plan *p, size_t service, struct ip ip, struct arena *a);
 /* For has_two_owners. */
 struct finding plan_two_owners(const struct plan *p, size_t service, struct ip ip, struct arena *a);
 /* "namespace/name", also for a part. */
