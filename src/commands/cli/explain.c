@@ -131,10 +131,28 @@ static const struct object *next_by_address(const struct plan *plan, struct ip i
     return NULL;
 }
 
+/* The first Service with that IP in spec.externalIPs, or NULL. */
+static const struct object *find_by_external_ip(const struct plan *plan, struct ip ip)
+{
+    const struct object_list all = store_list(plan->store, OBJ_SERVICE);
+    struct ip listed;
+
+    for (size_t i = 0; i < all.count; i++) {
+        const struct string_list *ips = &all.items[i]->service.external_ips;
+
+        for (size_t k = 0; k < ips->count; k++) {
+            if (ip_parse(&listed, ips->items[k]) && ip_eq(listed, ip))
+                return all.items[i];
+        }
+    }
+    return NULL;
+}
+
 static void unknown_address(const struct plan *plan, struct ip ip)
 {
     const struct pool *pool = plan->cfg != NULL ? snapshot_pool_of(plan->cfg, &ip, 1) : NULL;
     const char *kept = pool != NULL ? ipam_kept_for_deleted(plan->ipam, ip) : NULL;
+    const struct object *user = find_by_external_ip(plan, ip);
 
     fprintf(stderr, "steellb explain: no Service has the address %s", ip_format(ip).s);
     if (plan->cfg != NULL)
@@ -144,7 +162,11 @@ static void unknown_address(const struct plan *plan, struct ip ip)
         if (ip_eq(pool->reserved[i].ip, ip))
             fprintf(stderr, ", reserved for %s", pool->reserved[i].service);
     }
-    fprintf(stderr, "%s%s\n", kept != NULL ? ", kept for " : "", kept != NULL ? kept : "");
+    fprintf(stderr, "%s%s", kept != NULL ? ", kept for " : "", kept != NULL ? kept : "");
+    if (user != NULL)
+        fprintf(stderr, ". %s/%s lists it in spec.externalIPs, which SteelLB does not announce",
+                user->meta.namespace, user->meta.name);
+    fputs("\n", stderr);
 }
 
 static void unknown_port(const struct object *o, uint16_t port)

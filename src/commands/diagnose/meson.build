@@ -1,5 +1,6 @@
 lib_diagnose = static_library('diagnose',
   files(
+    'external_ips.c',
     'feature_text.c',
     'last_failover.c',
     'node_steps.c',

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "config/config_upgrade.h"
 #include "decide/decide.h"
+#include "diagnose/external_ips.h"
 #include "diagnose/own_pods.h"
 #include "diagnose/plan_answers.h"
 #include "diagnose/plan_backends.h"
@@ -657,6 +658,18 @@ static void add_external(void *arg, const struct external *x)
                             ip_format(x->ip).s));
 }
 
+/* add_external covers the IPs of pools. */
+static void note_external_ips(struct cluster_status *s, const struct plan *p)
+{
+    for (size_t i = 0; i < p->count; i++) {
+        const struct object *o = p->allocations[i].service;
+        const char *text = external_ips_note(p, o, EXTERNAL_OUTSIDE_POOLS, s->arena);
+
+        if (text != NULL && o->service.part == 0)
+            note_about(s, plan_service_key(p, i, s->arena), text, remark_gist(text, s->arena));
+    }
+}
+
 /* Lists everything that prevents announcements. The nodes must be filled in. */
 static void find_problems(struct cluster_status *s, const struct plan *p, enum verdicts verdicts)
 {
@@ -706,6 +719,7 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
     if (gossip == NULL)
         check_owners(s, p);
     external_each(p, add_external, s);
+    note_external_ips(s, p);
     if (p->cfg != NULL)
         decide_advise(&p->world, add_advice, s);
     for (size_t i = 0; i < p->read_warnings; i++)

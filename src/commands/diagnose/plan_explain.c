@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "decide/decide.h"
+#include "diagnose/external_ips.h"
 #include "diagnose/node_steps.h"
 #include "diagnose/plan_backends.h"
 #include "diagnose/plan_now.h"
@@ -925,6 +926,7 @@ static struct plan_steps explain(const struct plan *p, const struct object *serv
     if (h.service >= 0) {
         v = view_of(p, (size_t)h.service, h.arena);
         explain_annotations(&h, service);
+        h.evidence.external_ips = external_ips_note(p, service, EXTERNAL_ALL, h.arena);
         explain_clients(&h, service);
         explain_decided(&h, &v);
         explain_ips(&h, &v);

@@ -596,6 +596,7 @@ static void add_notes(struct service_verdict *v, const struct evidence *e, struc
         add_note(v, arena_printf(a, "Warning: %s", e->split->brief));
     if (v->announced && e->config_error != NULL)
         add_note(v, arena_printf(a, "Warning: %s", e->config_error->brief));
+    add_note(v, e->external_ips);
     if (e->ignored != NULL)
         add_note(v, arena_printf(a, "Warning: %s", e->ignored));
 }

@@ -66,6 +66,7 @@ struct evidence {
     bool has_node_ips;          /* `planned` is then "oak, elm" */
     const char *source_ranges;  /* "192.0.2.0/24" */
     const char *ignored;        /* a misspelled annotation */
+    const char *external_ips;   /* a note about those that nobody announces */
     const char *other_protocol; /* of a port that probes cannot test: "UDP" */
     const struct service_port *ports;
     size_t port_count;

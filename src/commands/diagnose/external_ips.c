@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "diagnose/external_ips.h"
+
+#include "model/node_pool.h"
+#include "model/problem.h"
+
+static bool is_of_node(const struct plan *p, struct ip ip)
+{
+    const struct object_list nodes = store_list(p->store, OBJ_NODE);
+    struct ip ips[NODE_IPS_MAX];
+
+    for (size_t i = 0; i < nodes.count; i++) {
+        if (ips_have(ips, node_ips(ips, &nodes.items[i]->node), ip))
+            return true;
+    }
+    return decide_address_owner(&p->world, ip) >= 0;
+}
+
+/* Another load balancer may announce the IP, too. */
+static bool is_of_service(const struct plan *p, struct ip ip)
+{
+    const struct object_list all = store_list(p->store, OBJ_SERVICE);
+
+    for (size_t i = 0; i < p->count; i++) {
+        if (ips_have(p->allocations[i].verdict.addrs, p->allocations[i].verdict.addr_count, ip))
+            return true;
+    }
+    for (size_t i = 0; i < all.count; i++) {
+        if (service_status_has(&all.items[i]->service, ip))
+            return true;
+    }
+    return false;
+}
+
+const char *external_ips_note(const struct plan *p, const struct object *service,
+                              enum external_scope scope, struct arena *a)
+{
+    const struct string_list *listed = &service->service.external_ips;
+    const char **names;
+    size_t count = 0;
+    struct ip ip;
+
+    if (listed->count == 0 || p->cfg == NULL || p->is_refused[OBJ_NODE])
+        return NULL;
+    names = arena_calloc(a, listed->count, sizeof(*names));
+    for (size_t i = 0; i < listed->count; i++) {
+        if (ip_parse(&ip, listed->items[i]) &&
+            (scope == EXTERNAL_ALL || snapshot_pool_of(p->cfg, &ip, 1) == NULL) &&
+            !is_of_node(p, ip) && !is_of_service(p, ip))
+            names[count++] = listed->items[i];
+    }
+    if (count == 0)
+        return NULL;
+    return arena_printf(
+        a,
+        "SteelLB does not announce %s in spec.externalIPs. Unless your network routes such an IP to the nodes, "
+        "request it from a pool with the annotation metallb.io/" ANNOTATION_IPS " instead",
+        problem_names(names, count, a));
+}
