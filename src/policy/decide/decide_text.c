@@ -139,8 +139,9 @@ static const struct {
     [STEP_NETWORK_UNAVAILABLE] = {"with the condition NetworkUnavailable",
                                   "has the condition NetworkUnavailable",
                                   "see the node's network plugin"},
-    [STEP_EXCLUDED] = {"with the label " EXCLUDE_LABEL, "carries the label " EXCLUDE_LABEL,
-                       "remove the label, or start the speakers with --ignore-exclude-lb"},
+    [STEP_EXCLUDED] =
+        {"with the label " EXCLUDE_LABEL, "carries the label " EXCLUDE_LABEL,
+         "remove the label, or set the chart value speaker.ignoreExcludeLB: true, which is the flag --ignore-exclude-lb"},
     [STEP_INTERFACE_DOWN] = {"whose link towards the address has no carrier",
                              "has no carrier on its link towards the address",
                              "see the node's cable, switch port or bond"},

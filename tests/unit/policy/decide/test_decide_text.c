@@ -100,7 +100,7 @@ static const struct chain_row chains[] = {
      WEB("a/r"),
      {"1 node with the condition NetworkUnavailable, 2 with the label "
       "node.kubernetes.io/exclude-from-external-load-balancers",
-      "--ignore-exclude-lb"}},
+      "speaker.ignoreExcludeLB: true, which is the flag --ignore-exclude-lb"}},
     {"shared address and selectors",
      "all;app=web",
      "",
