@@ -113,6 +113,16 @@ static bool want_named(struct workload_reading *r, const struct plan *p, const c
     return is_found;
 }
 
+static void want_for_pools(struct workload_reading *r, const struct plan *p)
+{
+    for (size_t i = 0; p->cfg != NULL && i < p->cfg->pool_count; i++) {
+        const struct pool *pool = &p->cfg->pools[i];
+
+        if (pool->l2_count + pool->bgp_count == 0 && pool->from_nodes == NULL)
+            want(r, LIST_CALICO_BGP, NULL);
+    }
+}
+
 /* Failing Services come first, because the number of requests is limited. */
 static void want_unhealthy(struct workload_reading *r, const struct plan *p)
 {
@@ -205,6 +215,7 @@ struct workload_reading *workload_reading_new(struct kube_client *client, const 
             want(r, LIST_OWN_PODS, &(struct object){.meta.namespace = p->namespace});
         want(r, LIST_REFUSALS, &(struct object){.meta.namespace = p->namespace});
     }
+    want_for_pools(r, p);
     if (!want_named(r, p, word))
         want_unhealthy(r, p);
     for (size_t i = 0; i < CONCURRENT; i++) {

@@ -12,6 +12,7 @@
 #include "diagnose/plan_cluster_sessions.h"
 #include "diagnose/plan_hops.h"
 #include "diagnose/plan_peers.h"
+#include "diagnose/pool_notes.h"
 #include "diagnose/remarks.h"
 #include "diagnose/slow_peers.h"
 #include "model/node_drain.h"
@@ -274,6 +275,19 @@ static void note_drained(struct cluster_status *s, const struct plan *p)
                          names_text(s, nodes), nodes.count == 1 ? "is" : "are");
     note_add(s, arena_printf(s->arena, "%s, or `kubectl uncordon` with drainOnCordon", brief),
              brief);
+}
+
+/* The web UI, which has no verdicts here, shows the configuration's warning about advertisements.
+ */
+static void note_pools(struct cluster_status *s, const struct plan *p, enum verdicts verdicts)
+{
+    const char *notes[] = {pool_note_excluded(p, s->arena),
+                           verdicts == WITH_VERDICTS ? pool_note_unadvertised(p, s->arena) : NULL};
+
+    for (size_t i = 0; i < ARRAY_SIZE(notes); i++) {
+        if (notes[i] != NULL)
+            note_add(s, notes[i], notes[i]);
+    }
 }
 
 static void note_diversion(struct cluster_status *s, const struct plan *p)
@@ -690,6 +704,7 @@ static void find_problems(struct cluster_status *s, const struct plan *p, enum v
             check_services(s, p, NULL);
         return;
     }
+    note_pools(s, p, verdicts);
     if (p->is_listed[OBJ_POD])
         check_speakers(s, p);
     if (p->is_listed[OBJ_CONFIGURATION_STATE])

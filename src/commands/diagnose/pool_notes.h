@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Mistakes of a new installation that no Service shows yet. Each note is one line, or NULL. */
+#pragma once
+
+#include "plan/plan.h"
+
+/* The pools whose advertisements select only nodes with the exclusion label. */
+const char *pool_note_excluded(const struct plan *p, struct arena *a);
+/* The pools that no advertisement covers, unless something else is known to announce them. */
+const char *pool_note_unadvertised(const struct plan *p, struct arena *a);
