@@ -82,11 +82,13 @@ PENDING = {"text": "a/b is not announced: it has no address",
     ([[GOSSIP]], {}, "1 problem; `kubectl steellb status` has the details\n  Problem: Gossip fails from oak to elm.\n"
                      "  Next:    Open the gossip port."),
     ([[PENDING]], {}, "1 problem; `kubectl steellb status` has the details\n  Problem: a/b is not announced. It has no address."),
+    ([["no node may announce pool default"]], {}, "no problems\n  Note:    no node may announce pool default"),
     ([[]], {"memory": "64Mi"}, "not checked; run `kubectl steellb status`")],
-    ids=["healthy", "starting", "blocked", "Service", "limited"])
+    ids=["healthy", "starting", "blocked", "Service", "note", "limited"])
 def test_ends_with_the_lasting_problems_of_status(tmp_path, reports, limits, said):
     pod = {"metadata": {"name": "oak"}, "spec": {"containers": [{"resources": {"limits": limits}}]}}
-    first, later = (json.dumps({"causes": causes}) for causes in (reports[0], reports[-1]))
+    first, later = (json.dumps({"causes": [f for f in found if isinstance(f, dict)], "notes": [f for f in found if isinstance(f, str)]})
+                    for found in (reports[0], reports[-1]))
     (tmp_path / "kubectl").write_text(f"""#!/bin/sh
 case "$*" in
 *"get pods"*) echo '{json.dumps({"items": [pod]})}' ;;
