@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """`status` notes the mistakes of a new installation before a Service shows them."""
 # ruff: noqa: F811
+import json
+
 import pytest
 
 from lab.bgp import bgp_advertisement
 from lab.folder import l2_advertisement, node, pool
 from lab.objects import node_at
-from test_causes import IPS, NAMESPACE, VIP, cluster, printed, remove, server  # noqa: F401
+from test_causes import IPS, NAMESPACE, VIP, SelectingHandler, cluster, printed, remove, server  # noqa: F401
 
 LABEL = "node.kubernetes.io/exclude-from-external-load-balancers"
 
@@ -101,3 +103,50 @@ def test_what_may_not_be_read_gives_no_note(empty, kind):
     exclude(empty)
     empty.api.forbidden = [kind]
     assert "no node may announce" not in empty.ask("status", "-v").out
+
+
+OLD_CONFIG = "address-pools:\n- {name: home, protocol: layer2, addresses: [192.0.2.240/30]}\n"
+
+
+def old_config(cluster, name="config", text=OLD_CONFIG):
+    remove(cluster, "ipaddresspools", "l2advertisements", "servicel2statuses")
+    made = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": NAMESPACE}, "data": {"config": text}}
+    cluster.api.put("configmaps", made)
+    return made
+
+
+@pytest.mark.parametrize("name", ["config", "metallb"])
+def test_the_pool_is_in_the_old_config_map(cluster, steellb, name):
+    made = old_config(cluster, name)
+    _, cause, step = printed(cluster)
+    assert f"old ConfigMap {name}" in cause and f"kubectl get configmap -n {NAMESPACE} {name} -o yaml | kubectl steellb" in step
+    words = step.split(" | ")[1].split()[2:]
+    assert "kind: IPAddressPool" in steellb(*words, stdin=json.dumps(made).encode()).out
+
+
+def test_the_permission_to_get_the_config_map_is_enough(cluster, monkeypatch):
+    made = old_config(cluster)
+
+    class Handler(SelectingHandler):
+        def answer(self, status, document):
+            is_listing = self.path.partition("?")[0].endswith("/configmaps")
+            super().answer(*(200, made) if self.path.endswith("/configmaps/config") else (403 if is_listing else status, document))
+
+    monkeypatch.setattr(cluster.api, "RequestHandlerClass", Handler)
+    assert "old ConfigMap config" in printed(cluster)[1]
+
+
+def test_the_old_config_map_is_noted_before_the_first_service(empty):
+    old_config(empty)
+    assert "configmaptocrs" in notes(empty)[0]
+    empty.api.put("ipaddresspools", pool("home", VIP + "/30"))
+    assert "ConfigMap" not in empty.ask("status").out
+
+
+@pytest.mark.parametrize(("text", "forbidden"), [("interfaces: [eth0]", []), (OLD_CONFIG, ["configmaps"])], ids=["other", "forbidden"])
+def test_no_old_config_map_is_known(cluster, text, forbidden):
+    old_config(cluster, text=text)
+    cluster.api.forbidden = forbidden
+    assert printed(cluster)[1:] == [f"Cause: It has no address, since there is no IPAddressPool in namespace {NAMESPACE}.",
+                                    "Next:  Create one."]
+    assert cluster.ask("explain", "web").err == ""

@@ -8,6 +8,7 @@
 #include "diagnose/plan_backends.h"
 #include "diagnose/plan_now.h"
 #include "diagnose/plan_obstacles.h"
+#include "manifest/manifest_hint.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -30,6 +31,7 @@ struct workload_reading {
     struct kube_client *client;
     struct map known; /* the set of `paths` */
     const char **paths;
+    const char *old_configs; /* the start of the paths of ConfigMaps */
     size_t count, cap, started, open, detailed;
     struct slot slots[CONCURRENT];
     json_t *lists;
@@ -115,6 +117,13 @@ static bool want_named(struct workload_reading *r, const struct plan *p, const c
 
 static void want_for_pools(struct workload_reading *r, const struct plan *p)
 {
+    const struct object home = {.meta.namespace = p->namespace};
+
+    r->old_configs = workloads_path(LIST_OLD_CONFIGS, &home, r->arena);
+    if (p->cfg != NULL && p->cfg->pool_count == 0 && p->is_listed[OBJ_IP_ADDRESS_POOL]) {
+        want(r, LIST_OLD_CONFIGS, &home);
+        want(r, LIST_OLD_CONFIG, &home);
+    }
     for (size_t i = 0; p->cfg != NULL && i < p->cfg->pool_count; i++) {
         const struct pool *pool = &p->cfg->pools[i];
 
@@ -174,6 +183,27 @@ static void want_contested(struct workload_reading *r, const json_t *events)
     }
 }
 
+/* Only the name is kept, because the data may contain passwords. The items of a list have no kind.
+ */
+static void add_old_config(json_t *names, json_t *config_map)
+{
+    json_object_set_new(config_map, "kind", json_string("ConfigMap"));
+    if (hint_is_old_config(config_map))
+        json_array_append_new(names, json_string(workload_text(config_map, "metadata.name")));
+}
+
+/* `reply` is a list of ConfigMaps, one of them, or NULL. */
+static json_t *old_configs_in(json_t *reply)
+{
+    json_t *names = json_array(), *items = json_object_get(reply, "items");
+
+    if (items == NULL)
+        add_old_config(names, reply);
+    for (size_t i = 0; i < json_array_size(items); i++)
+        add_old_config(names, json_array_get(items, i));
+    return names;
+}
+
 static void on_reply(void *arg, const struct kube_reply *reply)
 {
     struct slot *s = arg;
@@ -183,10 +213,12 @@ static void on_reply(void *arg, const struct kube_reply *reply)
                        : NULL;
     json_t *items = json_object_get(list, "items");
 
+    if (strncmp(s->path, r->old_configs, strlen(r->old_configs)) == 0)
+        json_object_set_new(r->lists, s->path, old_configs_in(list));
     /* The renewals of the Lease must not look like changes to the web UI. */
-    if (json_is_array(items) &&
-        (s->path != r->paths[0] ||
-         workload_age(json_array_get(items, 0), "spec.renewTime") > STALE_LEASE_S))
+    else if (json_is_array(items) &&
+             (s->path != r->paths[0] ||
+              workload_age(json_array_get(items, 0), "spec.renewTime") > STALE_LEASE_S))
         json_object_set(r->lists, s->path, items);
     if (str_eq(s->path, workloads_path(LIST_CONFLICTS, NULL, r->arena)))
         want_contested(r, items);

@@ -281,7 +281,7 @@ static void note_drained(struct cluster_status *s, const struct plan *p)
  */
 static void note_pools(struct cluster_status *s, const struct plan *p, enum verdicts verdicts)
 {
-    const char *notes[] = {pool_note_excluded(p, s->arena),
+    const char *notes[] = {pool_note_old_config(p, s->arena), pool_note_excluded(p, s->arena),
                            verdicts == WITH_VERDICTS ? pool_note_unadvertised(p, s->arena) : NULL};
 
     for (size_t i = 0; i < ARRAY_SIZE(notes); i++) {

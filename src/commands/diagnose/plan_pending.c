@@ -2,6 +2,7 @@
 #include "diagnose/plan_pending.h"
 
 #include "base/excerpt.h"
+#include "diagnose/pool_notes.h"
 #include "model/selector.h"
 
 #define SHARING_KEY "the annotation metallb.io/" ANNOTATION_SHARING
@@ -293,7 +294,7 @@ const struct problem *plan_why_pending(const struct view *v, struct arena *a)
                            pools.items[i]->meta.namespace, v->plan->namespace, "IPAddressPool");
     }
     if (v->plan->cfg->pool_count == 0)
-        return PROBLEM(a, NO_POOL, v->plan->namespace);
+        return pool_problem_none(v->plan, a);
     if (r.why->code == IPAM_OK)
         return said(&r, v->why_pending, NULL);
     return problem_with(r.why->tried_count > 0 ? not_found(&r) : refused(&r), v->why_pending, a);

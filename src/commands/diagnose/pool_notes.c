@@ -143,3 +143,45 @@ const char *pool_note_unadvertised(const struct plan *p, struct arena *a)
             p->namespace),
         a);
 }
+
+/* --- no pool --- */
+
+/* The name of the ConfigMap, or NULL. */
+static const char *old_config(const struct plan *p, struct arena *a)
+{
+    const struct object home = {.meta.namespace = p->namespace};
+    const json_t *name = json_array_get(workloads_list(p, LIST_OLD_CONFIG, &home, a), 0);
+
+    return json_string_value(
+        name != NULL ? name : json_array_get(workloads_list(p, LIST_OLD_CONFIGS, &home, a), 0));
+}
+
+static const char *conversion(const struct plan *p, const char *name, struct arena *a)
+{
+    return arena_printf(
+        a,
+        "convert it with `kubectl get configmap -n %s %s -o yaml | kubectl steellb configmaptocrs -input - | kubectl apply -f -`",
+        p->namespace, name);
+}
+
+const char *pool_note_old_config(const struct plan *p, struct arena *a)
+{
+    const char *name = old_config(p, a);
+
+    if (name == NULL || p->cfg == NULL || p->cfg->pool_count > 0 || p->count > 0)
+        return NULL; /* the verdict of any Service has the cause already */
+    return arena_printf(
+        a, "there is no IPAddressPool, and SteelLB does not read MetalLB's old ConfigMap %s; %s",
+        name, conversion(p, name, a));
+}
+
+const struct problem *pool_problem_none(const struct plan *p, struct arena *a)
+{
+    const char *name = old_config(p, a);
+
+    if (name == NULL)
+        return PROBLEM(a, NO_POOL, p->namespace, "", "create one");
+    return PROBLEM(a, NO_POOL, p->namespace,
+                   arena_printf(a, ", and SteelLB does not read MetalLB's old ConfigMap %s", name),
+                   conversion(p, name, a));
+}

@@ -51,6 +51,10 @@ const char *workloads_path(enum workload_list list, const struct object *service
     case LIST_REFUSALS:
         return arena_printf(a, "/api/v1/namespaces/%s/events?fieldSelector=reason%%3DFailedCreate",
                             service->meta.namespace);
+    case LIST_OLD_CONFIGS:
+        return arena_printf(a, "/api/v1/namespaces/%s/configmaps", service->meta.namespace);
+    case LIST_OLD_CONFIG:
+        return arena_printf(a, "/api/v1/namespaces/%s/configmaps/config", service->meta.namespace);
     case LIST_LEASE:
         return arena_printf(
             a,

@@ -22,6 +22,8 @@ enum workload_list {
     LIST_POLICIES,
     LIST_OWN_PODS,       /* all in the namespace of `service`, which is SteelLB's */
     LIST_REFUSALS,       /* the FailedCreate Events there */
+    LIST_OLD_CONFIGS,    /* the names of the ConfigMaps there that MetalLB 0.12 would read */
+    LIST_OLD_CONFIG,     /* likewise, but only the usual one, for those who may not list them */
     LIST_LEASE,          /* the controller's there, but only if it is stale */
     LIST_WARNINGS,       /* the Warning Events of the Pods in the namespace of `service` */
     LIST_SERVICE,        /* the model does not keep the names of target ports */
