@@ -31,11 +31,50 @@ static const char *addresses_of(const struct refusal *r)
 
 /* --- one address --- */
 
+/* A port that both Services have, or NULL. */
+static const struct service_port *common_port(const struct service *s, const struct service *other)
+{
+    for (size_t i = 0; i < s->port_count; i++) {
+        for (size_t k = 0; k < other->port_count; k++) {
+            if (s->ports[i].port == other->ports[k].port &&
+                str_eq(s->ports[i].protocol, other->ports[k].protocol))
+                return &s->ports[i];
+        }
+    }
+    return NULL;
+}
+
+/* The allocator checks the sharing keys first, but no key helps if a port collides. */
+static const struct problem *port_collision(const struct refusal *r)
+{
+    const struct plan *p = r->view->plan;
+
+    for (size_t i = 0; i < p->count; i++) {
+        const struct ipam_service *s = &p->allocations[i];
+        const struct service_port *port =
+            ips_have(s->verdict.addrs, s->verdict.addr_count, r->why->addrs[0])
+                ? common_port(&r->view->service->service, &s->service->service)
+                : NULL;
+
+        if (port != NULL)
+            return said(
+                r,
+                arena_printf(r->arena, "%s is in use by %s, which also has port %u/%s",
+                             addresses_of(r), object_key_in(r->arena, s->service), port->port,
+                             port->protocol),
+                "request another IP, because two Services cannot use the same port of one IP");
+    }
+    return NULL;
+}
+
 static const struct problem *not_shared(const struct refusal *r)
 {
     const char *other = r->why->names.items[0], *obstacle = "", *next = NULL;
+    const struct problem *collision = port_collision(r);
     struct arena *a = r->arena;
 
+    if (collision != NULL)
+        return collision;
     switch (r->why->rule) {
     case IPAM_SHARING_NOT_WANTED:
         obstacle = "and this Service has no sharing key";
