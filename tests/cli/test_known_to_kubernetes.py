@@ -158,9 +158,9 @@ def test_the_dead_node_of_an_evicted_pod_is_named(cluster):
     cluster.expect("broken", "node elm is ")
 
 
-@pytest.mark.parametrize("end", [{"kind": "noOpen"}, {"kind": "received", "code": 0x0605}, {"kind": "received", "code": 0x0607}])
 @pytest.mark.parametrize("nodes", [["fir"], ["elm", "fir", "oak"]])
-def test_another_bgp_daemon_may_have_the_session(cluster, end, nodes):
+def test_another_bgp_daemon_may_have_the_session(cluster, nodes):
+    end = {"kind": "received", "code": 0x0607}  # a connection collision
     sessions_down(cluster, nodes, "192.0.2.254", "")
     for name in nodes:
         cluster.report(name, format=2, sessionsDown=[{"peer": "tor", "why": "TEXT", "end": end}])

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "diagnose/plan_peers.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 
 static const char *comma(const struct text *t)
@@ -90,22 +91,48 @@ static bool has_any_session(const struct plan *p, const struct peer *peer)
     return false;
 }
 
-/* A further sentence with the IP that the router must know, or "". The kernel chooses among a
- * node's addresses, so only the speaker's report or the configuration can tell which one it is. */
-static const char *source_of(const struct peer *peer, const struct session_down *s,
-                             const char *node, struct arena *a)
+static const char *capitalized(const char *clause, struct arena *a)
+{
+    return arena_printf(a, "%c%s", toupper((unsigned char)*clause), clause + 1);
+}
+
+/* Puts the IP that the router must know before the guesses. The kernel chooses among a node's
+ * addresses, so only the speaker's report or the configuration can tell which one it is. */
+static const char *with_source(const struct peer *peer, const struct session_down *s,
+                               const char *node, const char *guesses, struct arena *a)
 {
     const struct ip ip = s->end.source.family != IP_NONE ? s->end.source : peer->source_address;
 
     if (ip.family == IP_NONE)
-        return "";
-    return arena_printf(a, ". Node %s connects from %s%s", node, ip_format(ip).s,
-                        peer->source_address.family != IP_NONE
-                            ? ""
-                            : ", which the annotation " ANNOTATION_SOURCE_FROM " can change");
+        return guesses;
+    return arena_printf(a, "node %s connects from %s. %s", node, ip_format(ip).s,
+                        capitalized(guesses, a));
 }
 
-/* The other nodes and the subnets tell more only if no BGP message has arrived. */
+/* The router is running, since other nodes have a session. */
+static const char *guesses_for_one(enum session_end_kind kind, const char *nodes, struct arena *a)
+{
+    return arena_printf(
+        a, "add %s as a neighbor if the router lacks it%s", nodes,
+        kind == SESSION_END_UNANSWERED
+            ? ". Otherwise, check that no firewall drops TCP port 179, and that the passwords match"
+            : ", and check that the neighbor is not shut down there. If the node has just restarted, wait for the router to drop its old session");
+}
+
+/* These follow the advice to allow multihop. */
+static const char *guesses_for_distant(enum session_end_kind kind)
+{
+    if (kind == SESSION_END_REFUSED)
+        return "if multihop is allowed, check that a BGP daemon listens at peerAddress, and has the node as a neighbor";
+    if (kind == SESSION_END_UNANSWERED)
+        return "if multihop is allowed, check that the router has the node as a neighbor, and that no firewall drops TCP port 179";
+    if (kind == SESSION_END_NO_OPEN)
+        return "if multihop is allowed, check that the router has the node as a neighbor that is not shut down";
+    return "if the session stays down, read the logs of the speaker and the router";
+}
+
+/* The other nodes and the subnets tell more only if no BGP message has arrived. The advice begins
+ * with its evidence, and has at most three guesses. docs/troubleshooting.md has the rarer ones. */
 static const struct problem *problem_of(const struct plan *p, const struct peer *peer,
                                         const struct session_down *s, struct string_list nodes,
                                         struct arena *a)
@@ -114,25 +141,33 @@ static const struct problem *problem_of(const struct plan *p, const struct peer 
     const enum session_end_kind kind = s->end.kind;
     const bool may_be_unknown = kind == SESSION_END_REFUSED || kind == SESSION_END_NO_OPEN ||
                                 kind == SESSION_END_UNANSWERED;
-    const char *source = may_be_unknown ? source_of(peer, s, nodes.items[0], a) : "";
-    const char *remedy = *s->why == '\0' ? "wait for the result of the first connection attempt"
-                                         : arena_printf(a, "%s%s", down->args[4], source);
-    const char *args[] = {NULL, down->args[1], down->args[2], down->args[3], remedy, source};
+    const char *remedy =
+        *s->why == '\0' ? "wait for the result of the first connection attempt" : down->args[4];
     enum problem_code code = PROBLEM_SESSION_DOWN;
 
     if (kind == SESSION_END_SENT || kind == SESSION_END_RECEIVED)
         return down;
     if (kind == SESSION_END_OTHER && *s->why != '\0' && peer->gateway == IP_NONE &&
         ip_is_link_local(peer->address))
-        args[4] =
+        remedy =
             "a link-local peerAddress does not say which interface to use. Replace it with spec.interface, or with the annotation " ANNOTATION_PEER_FROM
             ": " PEER_FROM_GATEWAY_V6 " if the router is the default gateway";
-    if (may_be_unknown && has_any_session(p, peer))
+    if (may_be_unknown && has_any_session(p, peer)) {
         code = PROBLEM_NEIGHBOR_UNKNOWN;
-    else if (kind != SESSION_END_UNREACHABLE && kind != SESSION_END_LOST &&
-             is_distant(p, peer, nodes.items[0]))
+        remedy = guesses_for_one(kind, down->args[2], a);
+    } else if (kind != SESSION_END_UNREACHABLE && kind != SESSION_END_LOST &&
+               is_distant(p, peer, nodes.items[0])) {
         code = PROBLEM_PEER_NOT_ADJACENT;
-    return problem_with(problem_new(a, code, args), down->evidence, a);
+        remedy = guesses_for_distant(kind);
+    }
+    if (may_be_unknown)
+        remedy = with_source(peer, s, nodes.items[0], remedy, a);
+    if (code == PROBLEM_PEER_NOT_ADJACENT)
+        remedy = capitalized(remedy, a);
+    return problem_with(problem_new(a, code,
+                                    (const char * [PROBLEM_ARGS_MAX + 1]){
+                                        NULL, down->args[1], down->args[2], down->args[3], remedy}),
+                        down->evidence, a);
 }
 
 const struct problem *plan_peer_down(const struct plan *p, const struct peer *peer,

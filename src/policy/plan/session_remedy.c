@@ -9,7 +9,7 @@
 #define HOLD_TIMER "check the network path to the router for lost packets, and the router's load"
 #define OTHER_DAEMON "look for another BGP daemon on the node, such as Calico's"
 #define NEIGHBOR                                                                                   \
-    "if the node or the session has just restarted, wait for the router to accept it again. Otherwise, add the node as a neighbor if the router lacks it, and check there that the neighbor is not shut down and has an active address family. If the router shows it as established, " OTHER_DAEMON
+    "add the node as a neighbor if the router lacks it, and check that the neighbor is not shut down there. If the node or the session has just restarted, wait for the router to accept it again"
 #define BFD "check that BFD packets (UDP port 3784, or 4784 for multihop) pass in both directions"
 #define RESET "wait for the session to return. If it does not, read the router's log"
 
@@ -71,9 +71,9 @@ const char *session_remedy(struct session_end end)
             return BFD;
         break;
     case SESSION_END_UNREACHABLE:
-        return "check peerAddress, that the router is up, the node's route to it, and firewalls that reject TCP port 179";
+        return "check that a router is up at peerAddress, the node's route to it, and firewalls that reject TCP port 179";
     case SESSION_END_UNANSWERED:
-        return "check that the router is up and has the node as a neighbor, and that no firewall drops TCP port 179. Then compare the passwords, because a mismatch also gets no reply";
+        return "check that a running router has the node as a neighbor, that no firewall drops TCP port 179, and that the passwords match";
     case SESSION_END_REFUSED:
         return "check that a BGP daemon listens at peerAddress and peerPort, that it accepts the node's source IP, and that no firewall rejects the port";
     case SESSION_END_NO_OPEN:
