@@ -94,9 +94,9 @@ PLACES = {
     "docs/control-plane-from.md": dict.fromkeys(("From kube-vip or keepalived", "keepalived on dedicated hosts"), "servers cp1"),
     "docs/manifests-in-git.md": {"Manifests in Git": "alone oak"},
     "docs/troubleshooting.md": {
-        **dict.fromkeys(("Troubleshooting", "The external IP is pending", "A Service has an address that no node announces",
-                         "Why did an address move?", "An address moves back and forth", "A BGP session is not established",
-                         "An object is refused, or has no effect", "Will this edit move an address?"), "installed desk"),
+        **dict.fromkeys(("Troubleshooting", "The external IP is pending", "Why did an address move?", "An address moves back and forth",
+                         "A BGP session is not established", "An object is refused, or has no effect", "Will this edit move an address?"),
+                        "installed desk"),
         "A Service is unreachable": "installed client",
         **dict.fromkeys(("Collect logs", "Change the log level", "Capture packets"), ELSEWHERE),  # tests/nodes/test_pods.py
     },
