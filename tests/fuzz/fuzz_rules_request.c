@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <libmnl/libmnl.h>
+#include <linux/netfilter/nfnetlink_conntrack.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -28,10 +29,17 @@ int mnl_socket_close(struct mnl_socket *nl)
     return 0;
 }
 
+/* Conntrack is empty. The kernel never confirms the lookup of an entry without returning it. */
 ssize_t mnl_socket_sendto(const struct mnl_socket *nl, const void *req, size_t siz)
 {
+    const struct nlmsghdr *message = req;
+
     (void)nl;
-    (void)req;
+    if (siz > 0 && message->nlmsg_type == (NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET) &&
+        (message->nlmsg_flags & NLM_F_DUMP) == 0) {
+        errno = ENOENT;
+        return -1;
+    }
     return (ssize_t)siz;
 }
 
