@@ -428,6 +428,6 @@ foreach name, entry : {
 endforeach
 
 if get_option('b_sanitize').contains('address')
-  test('base/sanitizer', run_tap, args: executable('base_sanitizer', 'core/base/test_sanitizer.c', dependencies: [base, cmocka]),
+  test('base/sanitizer', run_tap, args: executable('base_sanitizer', 'core/base/test_sanitizer.c', dependencies: [model, cmocka]),
     suite: ['unit', 'ci'], protocol: 'tap', timeout: 120, env: tap_env)
 endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "web/web_server.h"
 
+#include "base/sanitizer.h"
 #include "web/web_documents.h"
 #include "web/web_page.h"
 #include "web/web_stream.h"
@@ -118,7 +119,8 @@ static void serve_what_if(const struct web_server *s, struct evhttp_request *req
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     struct evbuffer *body = evhttp_request_get_input_buffer(request);
-    const unsigned char *bytes = evbuffer_pullup(body, -1);
+    CLEANUP(sanitizer_release)
+    const uint8_t *bytes = sanitizer_isolate(evbuffer_pullup(body, -1), evbuffer_get_length(body));
     struct web_upload u;
     int r = web_upload_read(&u, rd_from(bytes, bytes != NULL ? evbuffer_get_length(body) : 0), a);
 

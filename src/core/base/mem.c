@@ -17,19 +17,9 @@
 #define ARENA_FIRST_BLOCK ((size_t)512)
 #define ARENA_LAST_BLOCK ((size_t)65536)
 
-/*
- * To AddressSanitizer, a block is one allocation. It therefore gets forbidden bytes around each
- * piece, and a new block after each reset, so that it also reports a pointer that has outlived one.
- */
-#ifdef HAS_ADDRESS_SANITIZER
-#    define ARENA_GAP alignof(max_align_t)
-#    define ARENA_ITEM_GAP_MAX ((size_t)1024)
-#    define ARENA_REUSES_BLOCK false
-#else
-#    define ARENA_GAP ((size_t)0)
-#    define ARENA_ITEM_GAP_MAX ((size_t)0)
-#    define ARENA_REUSES_BLOCK true
-#endif
+/* These apply only with AddressSanitizer. */
+#define EXACT_ITEMS_MAX ((size_t)256)
+#define ITEM_GAP_MAX ((size_t)1024)
 
 struct arena_block {
     struct arena_block *next;
@@ -123,6 +113,8 @@ void *array_grow(void *items, size_t *cap, size_t need, size_t size)
         return items;
     while (next < need)
         next *= 2;
+    if (IS_SANITIZED && need <= EXACT_ITEMS_MAX)
+        next = need; /* spare room would hide an index that is too high */
     items = xreallocarray(items, next, size);
     *cap = next;
     return items;
@@ -189,7 +181,8 @@ void arena_reset(struct arena *a)
     size_t total = a->total;
 
     run_deferred(a);
-    if (ARENA_REUSES_BLOCK && b != NULL && b->next == NULL && total <= ARENA_LAST_BLOCK) {
+    /* With a new block, the sanitizer reports a pointer that has outlived the reset. */
+    if (!IS_SANITIZED && b != NULL && b->next == NULL && total <= ARENA_LAST_BLOCK) {
         memset(b->bytes, 0, b->used);
         b->used = 0;
         return;
@@ -204,14 +197,14 @@ static void *arena_take(struct arena *a, size_t size, size_t spare)
 {
     const size_t align = alignof(max_align_t);
     struct arena_block *b = a->head;
-    size_t need = (ARENA_GAP + size + spare + align - 1) / align * align;
+    size_t need = (SANITIZER_GAP + size + spare + align - 1) / align * align;
     void *p;
 
     if (need < size)
         checked(NULL); /* wrapped around: nothing can be that large */
     if (b == NULL || need > b->size - b->used)
         b = arena_add_block(a, need);
-    p = b->bytes + b->used + ARENA_GAP;
+    p = b->bytes + b->used + SANITIZER_GAP;
     b->used += need;
     sanitizer_allow(p, size);
     return p;
@@ -236,8 +229,10 @@ void *arena_calloc(struct arena *a, size_t count, size_t size)
 
     if (__builtin_mul_overflow(count, size, &bytes))
         checked(NULL);
+    if (!IS_SANITIZED)
+        return arena_alloc(a, bytes);
     /* An index that is one too high then meets forbidden bytes in every field of the item. */
-    return arena_take(a, bytes, size > ARENA_ITEM_GAP_MAX ? ARENA_ITEM_GAP_MAX : size);
+    return arena_take(a, bytes, size < ITEM_GAP_MAX ? size : ITEM_GAP_MAX);
 }
 
 void *arena_memdup(struct arena *a, const void *bytes, size_t len)

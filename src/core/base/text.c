@@ -2,6 +2,7 @@
 #include "base/text.h"
 
 #include "base/mem.h"
+#include "base/sanitizer.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -18,6 +19,7 @@ char *text_room(struct text *t, size_t len)
 {
     if (t->len + len >= t->cap)
         t->chars = array_grow(t->chars, &t->cap, t->len + len + 1, 1);
+    sanitizer_allow(t->chars + t->len, len + 1);
     return t->chars + t->len;
 }
 
@@ -25,6 +27,7 @@ void text_end_at(struct text *t, char *end)
 {
     *end = '\0';
     t->len = (size_t)(end - t->chars);
+    sanitizer_guard_end(end + 1, t->cap - t->len - 1);
 }
 
 void text_add_n(struct text *t, const char *s, size_t len)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/duration.h"
+#include "base/sanitizer.h"
 #include "base/text.h"
 #include "model/decode.h"
 #include "model/decode_int.h"
@@ -19,14 +20,14 @@
 #define SEARCHED_MAX ((size_t)2048)
 #define FIRST_CAP ((size_t)64)
 
-/* Size of an array, rounded up so that the next piece is aligned for any member. */
+/* The room that an array takes, rounded up so that the next piece is aligned for any member. */
 static size_t pack_size(size_t count, size_t size)
 {
     size_t align = sizeof(void *), bytes;
 
-    if (__builtin_mul_overflow(count, size, &bytes) || bytes > SIZE_MAX - align)
+    if (__builtin_mul_overflow(count, size, &bytes) || bytes > SIZE_MAX - align - SANITIZER_GAP)
         abort(); /* impossible for an array in memory */
-    return (bytes + align - 1) / align * align;
+    return (bytes + align - 1) / align * align + SANITIZER_GAP;
 }
 
 /* Like array_grow, but in an arena, which also keeps the old array. */
@@ -67,7 +68,11 @@ static size_t place_string(struct pack *p, const char *s, size_t size)
     size_t searched = p->len < SEARCHED_MAX ? p->len : SEARCHED_MAX;
     const char *found = memmem(p->chars, searched, s, size);
 
-    return found != NULL ? (size_t)(found - p->chars) : add_chars(p, s, size);
+    if (found != NULL)
+        return (size_t)(found - p->chars);
+    p->chars = grow(p->arena, p->chars, &p->cap, p->len + SANITIZER_GAP, 1);
+    p->len += SANITIZER_GAP;
+    return add_chars(p, s, size);
 }
 
 void pack_note_string(struct pack *p, const char *s)
@@ -80,25 +85,30 @@ void pack_note_string(struct pack *p, const char *s)
 }
 
 /* Returns the next piece of the block, zeroed. */
-static void *pack_take(struct pack *p, size_t bytes)
+static void *pack_take(struct pack *p, size_t count, size_t size)
 {
+    size_t bytes = pack_size(count, size);
     void *piece = p->block + p->taken;
 
     assert(bytes <= p->chars_at - p->taken);
     p->taken += bytes;
+    sanitizer_allow(piece, count * size);
     return piece;
 }
 
 /* Ends the first pass: allocates the block, which starts with the object. */
 struct object *pack_open(struct pack *p, enum object_kind kind)
 {
-    size_t head = pack_size(1, object_size(kind));
+    size_t key_size = strlen(p->chars) + 1;
     struct object *o;
 
-    p->chars_at = head + p->struct_bytes;
+    key_size += strlen(p->chars + key_size) + 1;
+    p->chars_at = pack_size(1, object_size(kind)) + p->struct_bytes;
     p->block = xcalloc(1, p->chars_at + p->len);
     memcpy(p->block + p->chars_at, p->chars, p->len);
-    o = pack_take(p, head);
+    sanitizer_forbid(p->block, p->chars_at + p->len);
+    sanitizer_allow(pack_key(p), key_size);
+    o = pack_take(p, 1, object_size(kind));
     o->kind = kind;
     o->meta.name = "";
     o->meta.namespace = "";
@@ -107,8 +117,12 @@ struct object *pack_open(struct pack *p, enum object_kind kind)
 
 const char *pack_next_string(struct pack *p)
 {
+    size_t offset;
+
     assert(p->next < p->offset_count);
-    return p->block + p->chars_at + p->offsets[p->next++];
+    offset = p->offsets[p->next++];
+    sanitizer_allow(p->block + p->chars_at + offset, strlen(p->chars + offset) + 1);
+    return p->block + p->chars_at + offset;
 }
 
 const char *pack_key(const struct pack *p)
@@ -299,7 +313,7 @@ static void *carve(struct reader *r, size_t size, size_t align)
     size_t skip = -(uintptr_t)r->room & (align - 1);
     void *piece;
 
-    if (size > CHUNK_PIECE_MAX)
+    if (size > CHUNK_PIECE_MAX || IS_SANITIZED)
         return arena_alloc(r->arena, size);
     if (skip + size > r->room_left) {
         r->room = arena_alloc(r->arena, CHUNK_SIZE);
@@ -320,11 +334,11 @@ void *reader_alloc(struct reader *r, size_t count, size_t size)
         return NULL;
     bytes = pack_size(count, size);
     if (r->pack != NULL && r->pack->block != NULL)
-        return pack_take(r->pack, bytes);
+        return pack_take(r->pack, count, size);
     if (r->pack != NULL)
         r->pack->struct_bytes += bytes;
     return bytes <= SHARED_ARRAY_MAX ? carve(r, bytes, alignof(void *))
-                                     : arena_alloc(r->arena, bytes);
+                                     : arena_calloc(r->arena, count, size);
 }
 
 const char *reader_keep(struct reader *r, const char *s)

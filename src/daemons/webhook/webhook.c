@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/sanitizer.h"
 #include "base/text.h"
 #include "base/timer.h"
 #include "http/http_server.h"
@@ -81,13 +82,13 @@ static void reply(struct evhttp_request *request, const char *json)
     evbuffer_free(body);
 }
 
-/* Returns the body in one piece, borrowed from the request. */
+/* Returns the body in one piece, borrowed from the request. It is for sanitizer_release. */
 static const char *body_of(struct evhttp_request *request, size_t *ret_len)
 {
     struct evbuffer *body = evhttp_request_get_input_buffer(request);
 
     *ret_len = evbuffer_get_length(body);
-    return *ret_len > 0 ? (const char *)evbuffer_pullup(body, -1) : "";
+    return sanitizer_isolate(*ret_len > 0 ? (const char *)evbuffer_pullup(body, -1) : "", *ret_len);
 }
 
 /* --- the server: conversion --- */
@@ -97,7 +98,7 @@ static void convert(struct evhttp_request *request)
     CLEANUP(err_done) struct err err = {0};
     CLEANUP(xfreep) char *response = NULL;
     size_t len;
-    const char *body = body_of(request, &len);
+    CLEANUP(sanitizer_release) const char *body = body_of(request, &len);
 
     if (conversion_response(&response, body, len, &err) < 0)
         http_refuse(request, HTTP_BADREQUEST, err_text(&err));
@@ -271,7 +272,7 @@ static int read_body(struct inquiry *i, enum object_kind kind, struct err *err)
         evhttp_find_header(evhttp_request_get_input_headers(i->request), "Content-Type");
     bool is_json = str_eq(type, JSON_TYPE);
     size_t len;
-    const char *body = body_of(i->request, &len);
+    CLEANUP(sanitizer_release) const char *body = body_of(i->request, &len);
     int r = admission_question_read(&i->question, kind, body, is_json ? len : 0, err);
 
     if (!is_json)

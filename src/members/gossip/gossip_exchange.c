@@ -723,7 +723,7 @@ static void serve_message(struct gossip *g, struct gossip_addr from, struct rd b
         g->dropped[GOSSIP_DROP_MALFORMED]++;
         return;
     }
-    copy = (struct gossip_blob){xmalloc((size_t)len + 1), (size_t)len};
+    copy = (struct gossip_blob){xmalloc((size_t)len), (size_t)len};
     rd_copy(&body, copy.bytes, copy.len);
     gossip_add_action(g, GOSSIP_TELL_MESSAGE)->addr = from;
     gossip_set_action_bytes(g, copy);

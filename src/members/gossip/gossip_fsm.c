@@ -35,6 +35,7 @@
 
 #include "base/mem.h"
 #include "base/random.h"
+#include "base/sanitizer.h"
 #include "base/text.h"
 #include "gossip/gossip_int.h"
 
@@ -573,7 +574,7 @@ static void on_note(const struct arrival *a, struct rd body)
         if (lost == NULL || lost->state != GOSSIP_HAS_LEFT)
             return;
     }
-    copy = (struct gossip_blob){xmalloc(body.left + 1), body.left};
+    copy = (struct gossip_blob){xmalloc(body.left), body.left};
     rd_copy(&body, copy.bytes, copy.len);
     gossip_add_action(a->g, is_live ? GOSSIP_TELL_MESSAGE : GOSSIP_TELL_PARTING)->addr = a->from;
     gossip_set_action_bytes(a->g, copy);
@@ -635,9 +636,10 @@ static void end_silence(struct gossip *g)
 void gossip_on_packet(struct gossip *g, struct mono now, struct gossip_addr from,
                       struct gossip_part bytes)
 {
+    CLEANUP(sanitizer_release) const uint8_t *packet = sanitizer_isolate(bytes.bytes, bytes.len);
     struct gossip_unwrap u = gossip_unwrap(g);
     CLEANUP(gossip_message_done) struct gossip_message m = {0};
-    enum gossip_opened o = gossip_packet_open(&m, &u, bytes);
+    enum gossip_opened o = gossip_packet_open(&m, &u, (struct gossip_part){packet, bytes.len});
     struct arrival a = {.g = g, .from = from};
 
     g->now = now;

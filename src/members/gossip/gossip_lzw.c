@@ -2,6 +2,7 @@
 #include "gossip/gossip_lzw.h"
 
 #include "base/mem.h"
+#include "base/sanitizer.h"
 #include "base/wire.h"
 
 #include <assert.h>
@@ -250,6 +251,8 @@ int gossip_lzw_expand(uint8_t **ret, size_t *ret_len, const uint8_t *lzw, size_t
         free(d->out);
         return r;
     }
+    if (d->out != NULL)
+        sanitizer_guard_end(d->out + d->len, d->cap - d->len);
     *ret = d->out != NULL ? d->out : xmalloc(1);
     *ret_len = d->len;
     return 0;

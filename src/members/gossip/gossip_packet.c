@@ -4,6 +4,7 @@
 #include "gossip/gossip_packet.h"
 
 #include "base/mem.h"
+#include "base/sanitizer.h"
 #include "base/wire.h"
 #include "gossip/gossip_lzw.h"
 #include "gossip/gossip_msgpack.h"
@@ -165,7 +166,7 @@ enum {
 struct gossip_blob gossip_blob_of(struct gossip_part bytes)
 {
     struct rd in = rd_from(bytes.bytes, bytes.len);
-    struct gossip_blob copy = {xmalloc(bytes.len + 1), bytes.len};
+    struct gossip_blob copy = {xmalloc(bytes.len), bytes.len};
 
     rd_copy(&in, copy.bytes, copy.len);
     return copy;
@@ -309,11 +310,13 @@ void gossip_message_done(struct gossip_message *m)
 static int decrypt(struct gossip_blob *ret, const struct gossip_keyring *ring,
                    struct gossip_part aad, struct gossip_part sealed)
 {
-    CLEANUP(gossip_blob_done) struct gossip_blob b = {xmalloc(sealed.len + 1), 0};
+    CLEANUP(gossip_blob_done) struct gossip_blob b = {xmalloc(sealed.len), 0};
     int key = gossip_open(b.bytes, &b.len, ring, aad, sealed);
 
-    if (key >= 0)
-        *ret = (struct gossip_blob){TAKE(b.bytes), b.len};
+    if (key < 0)
+        return key;
+    sanitizer_guard_end(b.bytes + b.len, sealed.len - b.len);
+    *ret = (struct gossip_blob){TAKE(b.bytes), b.len};
     return key;
 }
 
@@ -680,8 +683,10 @@ enum gossip_reading gossip_reader_feed(struct gossip_reader *r, const uint8_t *b
     if (reader_verdict(r) != GOSSIP_READ_MORE)
         return reader_verdict(r);
     r->bytes = array_grow(r->bytes, &r->cap, r->len + fits, 1);
+    sanitizer_allow(r->bytes + r->len, fits);
     rd_copy(&in, r->bytes + r->len, fits);
     r->len += fits;
+    sanitizer_guard_end(r->bytes + r->len, r->cap - r->len);
     while (reader_step(r))
         continue;
     if (reader_verdict(r) == GOSSIP_READ_MORE && fits < len)

@@ -189,8 +189,8 @@ static void tell_shared(struct gossip *g, struct gossip_addr from, const struct 
 
     if (h->user_len >= SHARED_HEAD && shared.left >= (uint64_t)h->user_len) {
         age_ms = rd_u64(&shared);
-        copy =
-            (struct gossip_blob){xmalloc((size_t)h->user_len), (size_t)h->user_len - SHARED_HEAD};
+        copy.len = (size_t)h->user_len - SHARED_HEAD;
+        copy.bytes = xmalloc(copy.len);
         rd_copy(&shared, copy.bytes, copy.len);
     }
     a = gossip_add_action(g, GOSSIP_TELL_STATE);

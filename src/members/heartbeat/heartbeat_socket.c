@@ -4,6 +4,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/sanitizer.h"
 #include "heartbeat/news_filter.h"
 #include "net/arrivals.h"
 #include "net/tcp.h"
@@ -102,12 +103,14 @@ static int read_some(struct heartbeat_socket *s, int fd, int64_t wall_ns)
     }
     n = recvmmsg(fd, m, AT_ONCE, 0, NULL);
     for (int i = 0; i < n; i++) {
+        CLEANUP(sanitizer_release)
+        const uint8_t *packet = sanitizer_isolate(s->bytes[i], m[i].msg_len);
         const struct mono now = mono_now();
         const struct mono at =
             fd == s->fds[ROUTINE] && s->arrivals != NULL ? arrival(s, &m[i], wall_ns, now) : now;
 
         s->read_at = mono_before(s->read_at, at) ? at : s->read_at;
-        s->options.received(s->options.arg, s->read_at, s->bytes[i], m[i].msg_len);
+        s->options.received(s->options.arg, s->read_at, packet, m[i].msg_len);
     }
     return n < 0 ? 0 : n;
 }

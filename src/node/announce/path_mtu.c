@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/sanitizer.h"
 #include "net/packet.h"
 
 #include <errno.h>
@@ -153,9 +154,11 @@ static void pass_on(struct path_mtu *p, const struct path_mtu_error *e)
 static void on_packet(evutil_socket_t fd, short what, void *arg)
 {
     const struct family *f = arg;
-    uint8_t packet[PACKET_FRAME_MAX];
+    uint8_t buffer[PACKET_FRAME_MAX];
     struct path_mtu_error e;
-    int len = packet_recv(fd, packet);
+    int len = packet_recv(fd, buffer);
+    CLEANUP(sanitizer_release)
+    const uint8_t *packet = sanitizer_isolate(buffer, len > 0 ? (size_t)len : 0);
 
     (void)what;
     if (len > 0 && path_mtu_read(&e, packet, (size_t)len) == 0)

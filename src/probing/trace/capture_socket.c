@@ -2,6 +2,7 @@
 #include "trace/capture_socket.h"
 
 #include "base/mem.h"
+#include "base/sanitizer.h"
 #include "base/timer.h"
 #include "net/packet.h"
 #include "rules/rules_process.h"
@@ -144,15 +145,17 @@ static bool is_internal_syn(struct capture *c, const struct segment *s)
 
 static bool read_one(struct capture *c, struct mono now)
 {
-    uint8_t packet[SEGMENT_CAPTURED];
+    uint8_t buffer[SEGMENT_CAPTURED];
+    CLEANUP(sanitizer_release) const uint8_t *packet = NULL;
     struct sockaddr_ll from = {0};
     socklen_t from_len = sizeof(from);
-    ssize_t len = recvfrom(c->fd, packet, sizeof(packet), 0, (struct sockaddr *)&from, &from_len);
+    ssize_t len = recvfrom(c->fd, buffer, sizeof(buffer), 0, (struct sockaddr *)&from, &from_len);
     struct segment s;
 
     if (len < 0)
         return false;
     c->packets++;
+    packet = sanitizer_isolate(buffer, (size_t)len);
     if (from.sll_pkttype != PACKET_OTHERHOST && segment_read(&s, packet, (size_t)len)) {
         s.ifindex = (uint32_t)from.sll_ifindex;
         s.is_outgoing = from.sll_pkttype == PACKET_OUTGOING;

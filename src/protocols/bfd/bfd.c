@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/mono.h"
 #include "base/random.h"
+#include "base/sanitizer.h"
 #include "base/text.h"
 #include "bfd/bfd_int.h"
 
@@ -136,6 +137,7 @@ static void note_ttl(struct bfd_session *s, enum bfd_drop drop, int ttl)
 
 static void handle(struct bfd_listener *l, const struct bfd_datagram *d)
 {
+    CLEANUP(sanitizer_release) const uint8_t *bytes = sanitizer_isolate(d->bytes, d->len);
     struct bfd_engine *e = l->engine;
     struct bfd_session *s = NULL;
     struct bfd_packet p;
@@ -143,7 +145,7 @@ static void handle(struct bfd_listener *l, const struct bfd_datagram *d)
 
     /* A TTL of 255 proves that the sender is on the link (RFC 5082); else discard the packet
      * unread. */
-    drop = l->multihop || d->ttl == BFD_TTL ? bfd_read(&p, d->bytes, d->len) : BFD_DROP_TTL;
+    drop = l->multihop || d->ttl == BFD_TTL ? bfd_read(&p, bytes, d->len) : BFD_DROP_TTL;
     if (drop == BFD_TAKE) {
         s = find_session(l, d, &p);
         drop = s == NULL ? BFD_DROP_UNKNOWN : judge(s, d);

@@ -9,6 +9,7 @@
 #include "base/fd.h"
 #include "base/ip.h"
 #include "base/macro.h"
+#include "base/sanitizer.h"
 #include "bfd/bfd_int.h"
 #include "bfd/bfd_wire.h"
 #include "net/packet.h"
@@ -181,9 +182,10 @@ static bool learn_mac(struct bfd_session *s, const uint8_t *packet, size_t len,
     return true;
 }
 
-static bool handle(struct bfd_session *s, const uint8_t *packet, size_t len,
+static bool handle(struct bfd_session *s, const uint8_t *buffer, size_t len,
                    const uint8_t mac[ETH_ALEN])
 {
+    CLEANUP(sanitizer_release) const uint8_t *packet = sanitizer_isolate(buffer, len);
     struct bfd_echo echo;
 
     if (bfd_echo_read(&echo, packet, len) < 0)

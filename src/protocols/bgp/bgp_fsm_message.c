@@ -2,6 +2,8 @@
 /* Messages that the state machine of a peer receives (RFC 4271 section 8.2.2, RFC 6608). */
 #include "bgp/bgp_fsm_int.h"
 
+#include "base/sanitizer.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -217,7 +219,8 @@ static void on_message(struct bgp_fsm *f, struct mono now, enum bgp_side c, enum
 void bgp_fsm_message(struct bgp_fsm *f, struct mono now, enum bgp_side c, enum bgp_type type,
                      const uint8_t *body, size_t len)
 {
-    struct rd r = rd_from(body, len);
+    CLEANUP(sanitizer_release) const uint8_t *bytes = sanitizer_isolate(body, len);
+    struct rd r = rd_from(bytes, len);
 
     if (type == BGP_NOTIFICATION && f->conns[c].phase >= BGP_PHASE_OPEN_SENT)
         on_notification(f, now, c, r);

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/sanitizer.h"
 #include "l2/owner_wire.h"
 #include "net/packet.h"
 
@@ -74,11 +75,13 @@ static void arp_session_handle(struct arp_session *s, const uint8_t *frame, size
 static void arp_session_on_readable(evutil_socket_t fd, short what, void *arg)
 {
     struct arp_session *s = arg;
-    uint8_t frame[PACKET_FRAME_MAX];
+    uint8_t buffer[PACKET_FRAME_MAX];
 
     (void)what;
     for (int i = 0; i < ARP_BATCH; i++) {
-        int n = packet_recv(fd, frame);
+        int n = packet_recv(fd, buffer);
+        CLEANUP(sanitizer_release)
+        const uint8_t *frame = sanitizer_isolate(buffer, n > 0 ? (size_t)n : 0);
 
         if (n == -EAGAIN)
             return;

@@ -11,6 +11,7 @@
  */
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/sanitizer.h"
 #include "l2/l2_int.h"
 #include "net/packet.h"
 
@@ -42,12 +43,14 @@ struct arp_meter {
 static void on_readable(evutil_socket_t fd, short what, void *arg)
 {
     struct arp_meter *m = arg;
-    uint8_t frame[PACKET_FRAME_MAX];
+    uint8_t buffer[PACKET_FRAME_MAX];
     struct arp_packet p;
 
     (void)what;
     for (int k = 0; k < READ_BATCH; k++) {
-        int n = packet_recv(fd, frame);
+        int n = packet_recv(fd, buffer);
+        CLEANUP(sanitizer_release)
+        const uint8_t *frame = sanitizer_isolate(buffer, n > 0 ? (size_t)n : 0);
 
         if (n == -EAGAIN)
             return;

@@ -2,6 +2,7 @@
 /* Sends the questions of owner checks on the right interfaces, and receives the answers. */
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/sanitizer.h"
 #include "l2/arp_wire.h"
 #include "l2/l2_int.h"
 #include "l2/ndp_groups.h"
@@ -91,12 +92,14 @@ static bool shows_link(const struct owner_socket *s, const uint8_t *frame, size_
 static void on_readable(evutil_socket_t fd, short what, void *arg)
 {
     const struct owner_socket *s = arg;
-    uint8_t frame[PACKET_FRAME_MAX];
+    uint8_t buffer[PACKET_FRAME_MAX];
     struct owner_answer answer;
 
     (void)what;
     for (int k = 0; k < READ_BATCH; k++) {
-        int n = packet_recv(fd, frame);
+        int n = packet_recv(fd, buffer);
+        CLEANUP(sanitizer_release)
+        const uint8_t *frame = sanitizer_isolate(buffer, n > 0 ? (size_t)n : 0);
 
         if (n == -EAGAIN)
             return;

@@ -25,6 +25,7 @@
 #include "peering/ra_fsm.h"
 
 #include "base/random.h"
+#include "base/sanitizer.h"
 #include "base/wire.h"
 
 #include <assert.h>
@@ -269,6 +270,7 @@ static enum ra_result hear_valid(struct ra_fsm *f, const struct ra_message *m, s
 
 enum ra_result ra_fsm_hear(struct ra_fsm *f, const struct ra_packet *p, struct mono now)
 {
+    CLEANUP(sanitizer_release) const uint8_t *bytes = sanitizer_isolate(p->bytes, p->len);
     struct ra_message m;
     int r;
 
@@ -278,7 +280,7 @@ enum ra_result ra_fsm_hear(struct ra_fsm *f, const struct ra_packet *p, struct m
         return RA_DROP_HOP_LIMIT;
     if (ip_eq(p->from, f->own))
         return RA_DROP_OWN;
-    r = ra_read(&m, p->bytes, p->len);
+    r = ra_read(&m, bytes, p->len);
     if (r < 0)
         return r == -ENOMSG ? RA_DROP_OTHER : RA_DROP_MALFORMED;
     return hear_valid(f, &m, p->from, now);

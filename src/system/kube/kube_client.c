@@ -10,6 +10,7 @@
 
 #include "base/build.h"
 #include "base/mono.h"
+#include "base/sanitizer.h"
 #include "base/text.h"
 #include "kube/kube_client_int.h"
 #include "kube/kube_throttle.h"
@@ -132,8 +133,10 @@ static void on_head(void *arg, const struct kube_head *head)
 
 static void give_data(struct kube_call *call, const char *bytes, size_t len)
 {
+    CLEANUP(sanitizer_release) const char *piece = sanitizer_isolate(bytes, len);
+
     if (call->handlers.data != NULL)
-        call->handlers.data(call->arg, bytes, len);
+        call->handlers.data(call->arg, piece, len);
 }
 
 static void give_inflated(struct kube_call *call, const char *bytes, size_t len)

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/mono.h"
+#include "base/sanitizer.h"
 #include "base/system.h"
 #include "base/text.h"
 #include "base/timer.h"
@@ -100,7 +101,10 @@ static void on_socks(struct bufferevent *stream, void *arg)
 {
     struct tunnel *c = arg;
     struct evbuffer *input = bufferevent_get_input(stream);
-    struct rd in = rd_from(evbuffer_pullup(input, -1), evbuffer_get_length(input));
+    CLEANUP(sanitizer_release)
+    const uint8_t *received =
+        sanitizer_isolate(evbuffer_pullup(input, -1), evbuffer_get_length(input));
+    struct rd in = rd_from(received, evbuffer_get_length(input));
     uint8_t bytes[KUBE_SOCKS_MESSAGE_MAX];
     struct wr out = wr_to(bytes, sizeof(bytes));
     CLEANUP(xfreep) char *text = NULL;

@@ -2,6 +2,7 @@
 #include "kube/kube_h1.h"
 
 #include "base/mem.h"
+#include "base/sanitizer.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "kube/kube_h1_wire.h"
@@ -87,7 +88,10 @@ static void on_readable(struct bufferevent *stream, void *arg)
 
     h->counts.bytes_in += evbuffer_get_length(input);
     while (!h->is_closed && evbuffer_peek(input, -1, NULL, &piece, 1) > 0 && piece.iov_len > 0) {
-        parse_bytes(h, rd_from(piece.iov_base, piece.iov_len));
+        CLEANUP(sanitizer_release)
+        const uint8_t *bytes = sanitizer_isolate(piece.iov_base, piece.iov_len);
+
+        parse_bytes(h, rd_from(bytes, piece.iov_len));
         evbuffer_drain(input, piece.iov_len);
     }
 }

@@ -4,6 +4,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/sanitizer.h"
 #include "net/ndp_alert.h"
 #include "net/packet.h"
 #include "net/worker.h"
@@ -45,6 +46,13 @@ struct taps {
 
 /* --- the socket of a tap --- */
 
+static void deliver(const struct tap *t, const uint8_t *buffer, size_t len)
+{
+    CLEANUP(sanitizer_release) const uint8_t *frame = sanitizer_isolate(buffer, len);
+
+    t->options.received(t->options.arg, frame, len);
+}
+
 static void on_readable(evutil_socket_t fd, short what, void *arg)
 {
     const struct tap *t = arg;
@@ -55,7 +63,7 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
     for (int i = 0, n = 0; i < BATCH && n != -EAGAIN && fd == t->fd; i++) {
         n = packet_recv(fd, frame);
         if (n > 0)
-            t->options.received(t->options.arg, frame, (size_t)n);
+            deliver(t, frame, (size_t)n);
     }
 }
 
@@ -197,6 +205,14 @@ static void keep_apart(struct taps *all)
     all->must_arrange = true;
 }
 
+static bool offer_to_recorder(const struct taps *all, struct packet_ring_frame f)
+{
+    CLEANUP(sanitizer_release) const uint8_t *bytes = sanitizer_isolate(f.bytes, f.len);
+
+    f.bytes = bytes;
+    return all->recorder.take(all->recorder.arg, &f);
+}
+
 /* The recorder's frames need no turn of the loop, unless a frame for a tap is ahead of them. */
 void taps_collect(struct taps *all)
 {
@@ -204,7 +220,7 @@ void taps_collect(struct taps *all)
     size_t count = all->pending;
 
     for (; count < PACKET_RING_FRAMES && packet_ring_peek(all->ring, all->pending, &f); count++) {
-        const bool is_taken = all->recorder.take(all->recorder.arg, &f);
+        const bool is_taken = offer_to_recorder(all, f);
 
         if (!is_taken && f.is_cut)
             keep_apart(all); /* the sender will repeat it */
@@ -234,7 +250,7 @@ static void pass_on_oldest(struct taps *all)
 
         if (t->is_shared && o->ifindex == f.ifindex && o->ethertype == f.ethertype &&
             (!t->is_for_nd || addr_filter_accepts(o->filter, frame, f.len)))
-            o->received(o->arg, frame, f.len);
+            deliver(t, frame, f.len);
     }
 }
 
