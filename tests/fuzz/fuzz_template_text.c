@@ -15,7 +15,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len)
 
     if (strlen(text) > len || strcmp(text, again) != 0)
         abort();
-    if (text_is_template(text) && strchr(text, '{') == NULL)
+    /* Every kind of placeholder and action has one of these signs. */
+    if (text_is_template(text) && strpbrk(text, "{%$@[") == NULL)
         abort();
     return 0;
 }
