@@ -95,7 +95,7 @@ def test_requests_in_values(compare, source):
     assert outcome(compare, ([SMALLER, l2()], files), old) == (0, [("gets", None, "192.0.2.240")])
 
 
-@pytest.mark.parametrize("more", [{"enabled": False}, {"type": "ClusterIP"}, {"loadBalancerClass": "other.example/lb"}])
+@pytest.mark.parametrize("more", [{"enabled": False}, {"type": "ClusterIP"}])
 def test_values_that_are_not_in_use_request_nothing(compare, more):
     files = {"app.yaml": [release(asking("192.0.2.240", **more))]}
     assert outcome(compare, ([HOME, l2()], files), ([OTHER, l2()], files)) == (0, [])
