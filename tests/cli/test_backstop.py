@@ -220,3 +220,79 @@ def test_an_unevaluated_object_leaves_its_kustomization(compare, text):
                 "b/db.yaml": service(f"loadBalancerIP: {V4[0]}", "db")}
     assert compare(files("[web.yaml, db.yaml]"), files("[db.yaml]"))[0] == 4
     assert compare(files("[web.yaml, db.yaml]"), files("[db.yaml, web.yaml]"))[0] == 0
+
+
+@pytest.mark.parametrize("name", ["README.MD", "Notes.Txt"])
+def test_documentation_is_recognized_in_any_case(compare, name):
+    assert compare({name: "It is a Service.\n"}, {name: "It is a Service of type LoadBalancer.\n"})[0] == 0
+
+
+@pytest.mark.parametrize("carrier", [
+    ("web.yaml", release("replicas: 1\n    service: {loadBalancerClass: @}")),
+    ("values.yaml", "replicas: 1\nservice:\n  loadBalancerClass: @\n"),
+    ("web.yaml", made("gateway.envoyproxy.io/v1alpha1", "EnvoyProxy", "spec:\n  envoyService: {loadBalancerClass: @}\n")),
+    ("web.yaml", made("argoproj.io/v1alpha1", "Application",
+                      "spec:\n  source:\n    helm:\n      parameters:\n      - name: service.loadBalancerClass\n        value: @\n")),
+], ids=["release", "values", "EnvoyProxy", "parameter"])
+def test_the_class_of_a_chart_may_be_ours(compare, carrier):
+    old = filled(carrier, "example.org/lan")
+    renumbered = old | {"pool.yaml": config("203.0.113.0/28")}
+    status, places, out = compare(old, renumbered)
+    assert (status, places) == (4, [place(carrier)]) and "--lb-class" in out
+    assert compare(old, renumbered, "--lb-class=example.org/other")[0] == 0
+    assert compare(old, old | {"second.yaml": yaml.safe_dump(pool("second", "203.0.113.0/28"))})[0] == 0
+
+
+def test_a_schema_sets_no_class(compare):
+    old = {"values.schema.json": '{"properties": {"loadBalancerClass": {"type": "string"}}}'}
+    assert compare(old, old | {"pool.yaml": config("203.0.113.0/28")})[0] == 0
+
+
+@pytest.mark.parametrize(("text", "request_"), [
+    (release("service: {type: LoadBalancer, @}"), "loadBalancerIP: " + V4[0]),
+    (release("service: {type: LoadBalancer, @}"), f"annotations: {{metallb.io/loadBalancerIPs: '{V6[0]}'}}"),
+    (made("gateway.networking.k8s.io/v1", "Gateway", "spec: {gatewayClassName: edge, @}\n"), f"addresses: [{{value: {V4[0]}}}]"),
+], ids=["field", "annotation", "Gateway"])
+def test_the_first_request_may_move_an_ip(compare, text, request_):
+    carrier = ("web.yaml", text)
+    assert compare(filled(carrier, ""), filled(carrier, request_))[:2] == (4, [place(carrier)])
+
+
+def test_the_order_of_variable_sources_counts(compare):
+    def files(*names):
+        sources = "".join(f"    - {{kind: Secret, name: {name}}}\n" for name in names)
+        return {"web.yaml": flux("  postBuild:\n    substituteFrom:\n" + sources)}
+    assert compare(files("site", "defaults"), files("defaults", "site"))[0] == 4
+
+
+def test_an_unchanged_file_names_the_variables(compare):
+    def files(ip):
+        return {"web.tf": 'loadBalancerIP = "${WEB}"\n', "chart/templates/web.tpl": "loadBalancerIP: {{ .Values.net.db }}\n"} | ip
+    assert compare(files({"a.env": "export WEB=a\n"}), files({"a.env": "export WEB=b\n"}))[:2] == (4, ["new/a.env:1"])
+    assert compare(files({"a.yaml": "net:\n  db: a\n"}), files({"a.yaml": "net:\n  db: b\n"}))[:2] == (4, ["new/a.yaml:2"])
+    assert compare(files({"a.yaml": "net:\n  dbs: a\ndb: a\n"}), files({"a.yaml": "net:\n  dbs: b\ndb: b\n"}))[0] == 0
+
+
+def test_a_line_is_searched_only_in_its_own_document(compare):
+    def files(encoded):
+        second = made("v1", "Secret", "stringData: {a: NodePort}\n", "b")
+        return {"all.yaml": made("v1", "Secret", f"data: {{a: {encoded}}}\n") + "---\n" + second}
+    status, places, _ = compare(files("YQ=="), files("Tm9kZVBvcnQ="))
+    assert status == 4 and int(places[0].split(":")[1]) <= 5
+
+
+BEYOND_LIMITS = {"file": ("dump.sql", "INSERT INTO t VALUES (1);\n" * 700_000 + "@"),
+                 "path": ("values.yaml", "items:\n- name: " + "x" * 5000 + "\n  a: @\n")}
+
+
+@pytest.mark.parametrize("carrier", BEYOND_LIMITS.values(), ids=BEYOND_LIMITS)
+def test_a_change_beyond_a_limit_is_named(compare, carrier):
+    status, places, out = compare(filled(carrier, "a"), filled(carrier, "b"))
+    assert (status, places) == (4, [f"new/{carrier[0]}:1"]) and "16 MiB" in out
+    assert compare(filled(carrier, "a"), filled(carrier, "a"))[0] == 0
+
+
+def test_a_large_file_is_compared_unless_it_is_binary(compare):
+    text, binary = ("main.jsonnet", "local a = 1;\n" * 100_000 + "expose(@)\n"), ("video", "\0" * (17 << 20) + "@")
+    assert compare(filled(text, "a"), filled(text, V4[0]))[:2] == (4, [place(text)])
+    assert compare(filled(binary, "a"), filled(binary, V4[0]))[0] == 0

@@ -21,3 +21,8 @@ static inline uint64_t hash_bytes(uint64_t hash, const uint8_t *bytes, size_t le
         hash = (hash ^ bytes[i]) * UINT64_C(0x100000001b3);
     return hash;
 }
+
+static inline uint64_t hash_u64(uint64_t hash, uint64_t number)
+{
+    return hash_bytes(hash, (const uint8_t *)&number, sizeof(number));
+}

@@ -323,7 +323,9 @@ void unrendered_list_done(struct unrendered_list *list)
     for (size_t i = 0; i < list->count; i++)
         free(list->items[i].requests);
     free(list->items);
-    free(list->unread);
+    for (size_t i = 0; i < list->unread.count; i++)
+        json_decref(list->unread.sources[i].document);
+    free(list->unread.sources);
     arena_free(list->arena);
     *list = (struct unrendered_list){0};
 }

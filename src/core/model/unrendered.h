@@ -9,6 +9,7 @@
 #include <jansson.h>
 
 #include "model/object.h"
+#include "model/unread.h"
 
 /* A value with MetalLB's annotation loadBalancerIPs or address-pool, or named loadBalancerIP. */
 struct value_request {
@@ -30,25 +31,12 @@ struct unrendered {
     size_t request_count, request_cap;
 };
 
-/* A value or a line of text that `plan` does not evaluate. */
-struct unread_value {
-    const char *file, *name;   /* as the user reaches the file, and below the repository */
-    const char *content;       /* of the file, without comments; "" for a pipe */
-    const char *kind, *object; /* in a patch, `kind` is that of its target; both may be "" */
-    const char *path, *text;   /* "/spec/values/service/type" and "ClusterIP" */
-    unsigned line;             /* it is here or later */
-    unsigned order;            /* tells equal values apart where their position matters */
-    bool is_patch;
-    bool is_config; /* any change of it matters */
-};
-
 struct unrendered_list {
     struct arena *arena;  /* of all strings; NULL while the list is empty */
     const char *lb_class; /* --lb-class, set before anything is read; NULL: none */
     struct unrendered *items;
     size_t count, cap;
-    struct unread_value *unread; /* owned; its strings are borrowed from the repository */
-    size_t unread_count, unread_cap;
+    struct unread_list unread;
 };
 
 void unrendered_list_done(struct unrendered_list *list);

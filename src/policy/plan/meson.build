@@ -1,6 +1,9 @@
 lib_plan = static_library('plan',
   files(
     'assume.c',
+    'backstop_lines.c',
+    'backstop_rules.c',
+    'backstop_variables.c',
     'gateway_loss.c',
     'plan_backstop.c',
     'plan_diff.c',

@@ -1,261 +1,373 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A changed value is an old one that was removed and a new one that was added. So that values can
+ * move without counting as changed, each relevant value is counted in both versions, and only a
+ * surplus is reported. backstop_check has the steps.
+ */
 #include "plan/plan_backstop.h"
 
+#include "base/hash.h"
 #include "base/map.h"
+#include "plan/backstop_lines.h"
+#include "plan/backstop_rules.h"
 
-#include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
-/* They are searched in "PATH: TEXT". Most applications have the common ones, so those count only in
- * patches, and in what both versions have. */
-static const char *const words[] = {"loadBalancerIP",  "loadBalancerClass", "LoadBalancer",
-                                    "/address-pool:",  "/address-pool/",    "~1address-pool",
-                                    "allow-shared-ip", "steellb.io",        NULL};
-static const char *const common_words[] = {"ClusterIP",
-                                           "NodePort",
-                                           "ipFamil",
-                                           "/service/enabled:",
-                                           "/address-pools/",
-                                           "/substituteFrom",
-                                           "/source/path:",
-                                           "/sources/path:",
-                                           "Source/path:",
-                                           "/service.enabled/",
-                                           NULL};
-/* A DNS record of dnsmasq or ExternalDNS only refers to an IP. */
-static const char *const dns_words[] = {"address: /", "external-dns.alpha.kubernetes.io/target:",
-                                        "default-targets:", "/spec/endpoints/targets:", NULL};
+#define RENDER_ADVICE "Render both versions, and compare the output."
 
-#define ADVICE "Render both versions, and compare the output."
-enum { NEW, OLD };
+enum side { NEW, OLD };
+enum { SIDES = OLD + 1 };
 
-struct entry {
-    const struct unread_value *value;
-    int side;
-    const char *line, *place, *folder;
-    const char *owner; /* `place` if both versions have it; otherwise the object, which may move */
-    long *balance;     /* of equal values, new minus old; set if `counts` */
-    bool counts;       /* a change of it is reported */
+/* A source, and what the comparison knows about it. */
+struct item {
+    const struct unread_source *source;
+    enum side side;
+    const char *place; /* the name of its file and of its object */
+    struct item *twin; /* the source of the other version that is equal to it; NULL: it changed */
+    struct item *next_at_place;
+    bool has_values;
+    bool exceeds_limit;
+};
+
+struct version {
+    const struct unread_reader *reader;
+    struct item *items;
+    size_t count;
+    /* These sets cover the items that have values. */
+    struct map places, folders;
+    struct map unplaced_objects; /* those whose place the other version lacks */
+};
+
+/* How often each version has one value. */
+struct tally {
+    uint64_t identity;
+    size_t count[SIDES];
 };
 
 struct check {
-    struct diff *d;
-    struct map names[2]; /* the places, folders and owners of each side */
-    struct map variables, balances, reported;
-    bool edits_config; /* other than by adding an object */
+    struct diff *diff;
+    struct arena *arena; /* for everything but the messages */
+    struct version versions[SIDES];
+    struct backstop_rules rules;
+    bool changes_existing_config;
+    struct map tallies; /* by identity */
+    struct map reported_places;
+    struct line_finder lines;
+    const char **messages; /* owned; the strings are in the arena of the diff */
+    size_t message_count, message_cap;
 };
 
-static bool has_word(const char *line, const char *const *list)
+/* The argument of the callbacks for the values of one item. */
+struct visit {
+    struct check *check;
+    struct item *item;
+};
+
+static void check_done(struct check *c)
 {
-    for (; *list != NULL; list++) {
-        for (const char *at = line; (at = strstr(at, *list)) != NULL; at++) {
-            if (!isupper((unsigned char)at[strlen(*list)]))
-                return true;
-        }
+    for (size_t side = 0; side < SIDES; side++) {
+        map_done(&c->versions[side].places);
+        map_done(&c->versions[side].folders);
+        map_done(&c->versions[side].unplaced_objects);
     }
-    return false;
+    backstop_rules_done(&c->rules);
+    map_done(&c->tallies);
+    map_done(&c->reported_places);
+    line_finder_done(&c->lines);
+    free(c->messages);
+    arena_free(c->arena);
 }
 
-/* A pool with a placeholder may have any IP. */
-static bool is_in_pool(const struct plan *p, struct ip ip)
+static struct version version_of(const struct plan *p, enum side side, struct arena *a)
 {
-    return (p->cfg != NULL && snapshot_pool_of(p->cfg, &ip, 1) != NULL) ||
-           unrendered_has_pool(p->unrendered, NULL);
+    const struct unread_list list =
+        p->unrendered != NULL ? p->unrendered->unread : (struct unread_list){0};
+    struct item *items = arena_calloc(a, list.count, sizeof(*items));
+
+    for (size_t i = 0; i < list.count; i++) {
+        const struct unread_source *s = &list.sources[i];
+
+        items[i] = (struct item){
+            .source = s, .side = side, .place = arena_printf(a, "%s\n%s", s->name, s->object)};
+    }
+    return (struct version){.reader = list.reader, .items = items, .count = list.count};
 }
 
-/* Each family is searched alone, because a colon can also precede a port. */
-static bool has_pool_ip(const struct diff *d, const char *text, const char *chars)
+static enum side other_side(const struct item *item)
 {
-    if (has_word(text, dns_words))
-        return false;
-    for (const char *at = text; *(at += strcspn(at, chars)) != '\0'; at += strspn(at, chars)) {
-        const size_t len = strspn(at, chars);
-        const char *end = at + len + strspn(at + len, ":0123456789]");
-        struct ip ip;
+    return item->side == NEW ? OLD : NEW;
+}
 
-        if (end[0] == '/' && isalpha((unsigned char)end[1])) /* the host of an image or a URL */
+/* Calls `fn` for the items of the new version, and then for those of the old one. */
+static void each_item(struct check *c, void (*fn)(struct check *c, struct item *item))
+{
+    for (size_t side = 0; side < SIDES; side++) {
+        for (size_t i = 0; i < c->versions[side].count; i++)
+            fn(c, &c->versions[side].items[i]);
+    }
+}
+
+static void each_value(struct check *c, struct item *item, unread_value_fn fn)
+{
+    struct visit visit = {.check = c, .item = item};
+
+    item->exceeds_limit = !c->versions[item->side].reader->each_value(item->source, fn, &visit);
+}
+
+/* --- messages: each place gets at most one, and none quotes a value, which may be a secret --- */
+
+static bool is_reported(const struct check *c, const struct item *item)
+{
+    return map_find_str(&c->reported_places, item->place) != NULL;
+}
+
+static void add_message(struct check *c, const char *message)
+{
+    c->messages = array_grow(c->messages, &c->message_cap, c->message_count + 1, sizeof(message));
+    c->messages[c->message_count++] = message;
+}
+
+static void report(struct check *c, struct item *item, const char *message)
+{
+    (void)map_put_str(&c->reported_places, item->place, item);
+    add_message(c, message);
+}
+
+static const char *file_and_line(const struct visit *at, const struct unread_value *v)
+{
+    struct check *c = at->check;
+    const unsigned line = line_finder_find(&c->lines, c->versions[at->item->side].reader, v);
+
+    return arena_printf(c->arena, "%s:%u", v->source->file, line);
+}
+
+static const char *skipped_service_text(const struct visit *at, const struct unread_value *v)
+{
+    const char *object = v->source->object;
+
+    return arena_printf(
+        at->check->diff->arena,
+        "%s: %s was skipped, and the configuration has changed. Render its placeholders, or pass its class with --lb-class.",
+        file_and_line(at, v), str_eq(v->source->kind, "Service") ? object : "a Service");
+}
+
+static const char *changed_value_text(const struct visit *at, const struct unread_value *v)
+{
+    struct arena *a = at->check->diff->arena;
+
+    if (v->is_config && v->is_in_patch && *v->source->object != '\0')
+        return arena_printf(
+            a,
+            "%s patches a Service or the load balancer configuration, and such a patch was added, changed or removed (%s). " RENDER_ADVICE,
+            v->source->object, file_and_line(at, v));
+    return arena_printf(
+        a, "%s: this line was added, changed or removed, and may affect an IP. " RENDER_ADVICE,
+        file_and_line(at, v));
+}
+
+static const char *exceeded_limit_text(const struct check *c, const struct item *item)
+{
+    return arena_printf(
+        c->diff->arena,
+        "%s:%u: this text was changed, but it has more than %d MiB, or a path of keys with more than %d bytes. Review it, or pass only the directories with manifests.",
+        item->source->file, item->source->line, UNREAD_FILE_MAX_MIB, UNREAD_PATH_MAX);
+}
+
+/* --- step 1: unchanged sources --- */
+
+/* If several sources have the same place, they are compared in their order. */
+static void find_twins(struct version *new, struct version *old)
+{
+    CLEANUP(map_done) struct map first_at_place = {0};
+
+    for (size_t i = old->count; i-- > 0;)
+        old->items[i].next_at_place =
+            map_put_str(&first_at_place, old->items[i].place, &old->items[i]);
+    for (size_t i = 0; i < new->count; i++) {
+        struct item *after = &new->items[i], *before = map_del_str(&first_at_place, after->place);
+
+        if (before == NULL)
             continue;
-        if (len >= strlen("a::") && ip_parse(&ip, arena_strndup(d->arena, at, len)) &&
-            (is_in_pool(d->old, ip) || is_in_pool(d->new, ip)))
-            return true;
-    }
-    return false;
-}
-
-/* Collects NAME of ${NAME} and {{ NAME }}, and a/b of {{ .Values.a.b }} or of a generator's {{ .a.b
- * }}. */
-static void find_variables(struct check *c, const struct unread_value *v, const char *sign)
-{
-    for (const char *at = v->text; (at = strstr(at, sign)) != NULL;) {
-        char *name;
-
-        at += strlen(sign);
-        at += strspn(at, v->is_patch || str_eq(v->kind, "ApplicationSet") ? " ." : " ");
-        name = arena_strndup(c->d->arena, at, strcspn(at, " }|):=-"));
-        for (char *dot = name; (dot = strchr(dot, '.')) != NULL;)
-            *dot = '/';
-        (void)map_put_str(&c->variables, name, name);
-    }
-}
-
-/* Which file supplies a variable is not known, so its name counts anywhere in a path. */
-static bool is_variable(const struct check *c, const struct unread_value *v)
-{
-    /* Nearly every manifest has this key, which must not pass for {{ .Values.namespace }}. */
-    if (str_eq(strrchr(v->path, '/'), "/namespace") && strstr(v->name, "values") == NULL)
-        return false;
-    MAP_EACH (&c->variables, e) {
-        for (const char *at = v->path; e->key_len > 0 && (at = strstr(at, e->value)) != NULL;
-             at++) {
-            if (at > v->path && strchr("/ ", at[-1]) != NULL &&
-                (at[e->key_len] == '/' || at[e->key_len] == '\0'))
-                return true;
+        if (before->next_at_place != NULL)
+            (void)map_put_str(&first_at_place, before->place, before->next_at_place);
+        if (new->reader->are_equal(before->source, after->source)) {
+            before->twin = after;
+            after->twin = before;
         }
     }
-    return false;
 }
 
-/* The comparison has already said what this request means. */
-static bool is_understood(const struct diff *d, const struct unread_value *v)
-{
-    for (size_t i = 0; i < d->unrendered.count; i++) {
-        const struct request_change *c = &d->unrendered.changes[i];
+/* --- step 2: what all sources, even unchanged ones, say about the others --- */
 
-        if (strstr(v->path, "loadBalancerIP") != NULL && str_eq(v->text, ip_format(c->to).s))
+static void survey_value(void *arg, const struct unread_value *v)
+{
+    const struct visit *at = arg;
+    struct check *c = at->check;
+
+    at->item->has_values = true;
+    backstop_learn_variables(&c->rules, v);
+    if (c->changes_existing_config && at->item->side == NEW && !is_reported(c, at->item) &&
+        backstop_shows_skipped_service(&c->rules, v))
+        report(c, at->item, skipped_service_text(at, v));
+}
+
+static size_t folder_len(const char *name)
+{
+    const char *slash = strrchr(name, '/');
+
+    return slash != NULL ? (size_t)(slash - name) : 0;
+}
+
+static void survey(struct check *c, struct item *item)
+{
+    struct version *own = &c->versions[item->side];
+    const char *name = item->source->name;
+
+    if (item->side == OLD && item->twin != NULL)
+        item->has_values = item->twin->has_values;
+    else
+        each_value(c, item, survey_value);
+    if (item->has_values) {
+        (void)map_put_str(&own->places, item->place, item);
+        (void)map_put(&own->folders, name, folder_len(name), item);
+    }
+}
+
+/* --- step 3: moves --- */
+
+static bool has_kept_its_place(const struct check *c, const struct item *item)
+{
+    return map_find_str(&c->versions[other_side(item)].places, item->place) != NULL;
+}
+
+static void note_if_unplaced(struct check *c, struct item *item)
+{
+    if (item->has_values && !has_kept_its_place(c, item))
+        (void)map_put_str(&c->versions[item->side].unplaced_objects, item->source->object, item);
+}
+
+/* Whether both versions have the object, in whatever file. A file without an object, such as
+ * values.yaml, belongs to the application of its folder, so the folder decides for it. */
+static bool exists_in_both(const struct check *c, const struct item *item)
+{
+    const struct version *other = &c->versions[other_side(item)];
+    const struct unread_source *s = item->source;
+
+    if (*s->object == '\0')
+        return map_find(&other->folders, s->name, folder_len(s->name)) != NULL;
+    return has_kept_its_place(c, item) || map_find_str(&other->unplaced_objects, s->object) != NULL;
+}
+
+/*
+ * Values with the same identity are interchangeable. The identity includes the place, so that two
+ * releases cannot swap their IPs unnoticed. If only one version has that place, the file may have
+ * been renamed, and the object stands in for it.
+ */
+static uint64_t identity_of(const struct visit *at, const struct unread_value *v)
+{
+    const struct item *item = at->item;
+    uint64_t hash = hash_text(
+        HASH_START, has_kept_its_place(at->check, item) ? item->place : item->source->object);
+
+    hash = hash_text(hash, v->path);
+    hash = hash_text(hash, v->text);
+    hash = hash_u64(hash, v->context.position);
+    hash = hash_u64(hash, v->context.patch);
+    hash = hash_u64(hash, v->context.disabled_sections);
+    return hash_u64(hash, v->source->is_left_out ? 1 : 0);
+}
+
+/* --- step 4: counting --- */
+
+static struct tally *tally_of(const struct visit *at, const struct unread_value *v)
+{
+    struct check *c = at->check;
+    const uint64_t identity = identity_of(at, v);
+    struct tally *t = map_find(&c->tallies, &identity, sizeof(identity));
+
+    if (t == NULL) {
+        t = arena_alloc(c->arena, sizeof(*t));
+        t->identity = identity;
+        (void)map_put(&c->tallies, &t->identity, sizeof(identity), t);
+    }
+    return t;
+}
+
+static void count_value(void *arg, const struct unread_value *v)
+{
+    const struct visit *at = arg;
+
+    if (backstop_relevance(&at->check->rules, v) != IRRELEVANT)
+        tally_of(at, v)->count[at->item->side]++;
+}
+
+static void count_if_changed(struct check *c, struct item *item)
+{
+    if (item->twin == NULL)
+        each_value(c, item, count_value);
+}
+
+/* --- step 5: reporting --- */
+
+static bool may_affect_an_ip(const struct visit *at, const struct unread_value *v)
+{
+    const enum relevance relevance = backstop_relevance(&at->check->rules, v);
+
+    return relevance == RELEVANT ||
+           (relevance == RELEVANT_IF_EXISTING && exists_in_both(at->check, at->item));
+}
+
+static void report_if_surplus(void *arg, const struct unread_value *v)
+{
+    const struct visit *at = arg;
+    const struct tally *t;
+
+    if (is_reported(at->check, at->item) || !may_affect_an_ip(at, v))
+        return;
+    t = tally_of(at, v);
+    if (t->count[at->item->side] > t->count[other_side(at->item)])
+        report(at->check, at->item, changed_value_text(at, v));
+}
+
+static void report_if_changed(struct check *c, struct item *item)
+{
+    if (item->twin != NULL || is_reported(c, item))
+        return;
+    if (item->exceeds_limit)
+        report(c, item, exceeded_limit_text(c, item));
+    else
+        each_value(c, item, report_if_surplus);
+}
+
+/* A new pool or advertisement takes nothing from a Service, but an edit or a deletion can. */
+static bool changes_existing_config(const struct diff *d)
+{
+    for (size_t i = 0; i < d->edits.count; i++) {
+        if (!d->edits.items[i].is_added)
             return true;
     }
     return false;
-}
-
-/* Values have no position of their own, so this follows their path through the text. */
-static unsigned line_of(const struct unread_value *v, struct arena *a)
-{
-    char *rest = arena_printf(a, "%s/%s", v->path, v->text);
-    const char *at = v->content;
-    unsigned line = 1;
-
-    for (; line < v->line && *at != '\0'; at++)
-        line += *at == '\n';
-    for (const char *word; (word = strsep(&rest, "/")) != NULL;) {
-        for (const char *found = strstr(at, word); found != NULL && at < found; at++)
-            line += *at == '\n';
-    }
-    return line > v->line ? line : v->line;
-}
-
-/* Only the first line of an object is named. Its text is not, since it may be a secret. */
-static void report(struct check *c, const struct entry *e, bool is_skipped)
-{
-    const struct unread_value *v = e->value;
-    struct arena *a = c->d->arena;
-    const char *place, *message;
-
-    if (map_put_str(&c->reported, e->place, c) != NULL)
-        return;
-    place = arena_printf(a, "%s:%u", v->file, line_of(v, a));
-    if (is_skipped)
-        message = arena_printf(
-            a,
-            "%s: %s was skipped, and the configuration has changed. Render its placeholders, or pass its class with --lb-class.",
-            place, v->object);
-    else if (v->is_config && v->is_patch && *v->object != '\0')
-        message = arena_printf(
-            a,
-            "%s patches a Service or the load balancer configuration, and such a patch was added, changed or removed (%s). " ADVICE,
-            v->object, place);
-    else
-        message = arena_printf(
-            a, "%s: this line was added, changed or removed, and may affect an IP. " ADVICE, place);
-    c->d->unevaluated.items[c->d->unevaluated.count++] = message;
-}
-
-static bool matters(const struct entry *e)
-{
-    return e->value->is_config || has_word(e->line, words) ||
-           (str_eq(e->value->kind, "Gateway") && strstr(e->line, "/spec/addresses") != NULL);
-}
-
-static bool is_common(const struct entry *e)
-{
-    return has_word(e->line, common_words) ||
-           (str_eq(e->value->kind, "Kustomization") && strstr(e->line, "/spec/path:") != NULL);
-}
-
-static struct entry entry_of(struct check *c, const struct unread_value *v, int side)
-{
-    struct arena *a = c->d->arena;
-    const char *slash = strrchr(v->name, '/');
-    const struct entry e = {
-        v, side, arena_printf(a, "%s: %s", v->path, v->text),
-        arena_printf(a, "%s\n%s", v->name, v->object),
-        .folder = arena_strndup(a, v->name, slash != NULL ? (size_t)(slash - v->name) : 0)};
-
-    (void)map_put_str(&c->names[side], e.place, c);
-    (void)map_put_str(&c->names[side], e.folder, c);
-    if (matters(&e) || is_common(&e))
-        find_variables(c, v, "${");
-    if (matters(&e)) {
-        find_variables(c, v, "{{");
-        find_variables(c, v, ".Values.");
-    }
-    return e;
-}
-
-static void count(struct check *c, struct entry *e)
-{
-    const struct unread_value *v = e->value;
-    const bool has_ip = has_pool_ip(c->d, e->line, "0123456789.") ||
-                        has_pool_ip(c->d, e->line, "0123456789abcdefABCDEF:");
-    const char *scope = *v->object != '\0' ? e->owner : e->folder, *key;
-
-    if (e->side == NEW && c->edits_config && str_eq(v->kind, "Service") &&
-        (has_ip ||
-         (str_empty(c->d->new->lb_class) && strstr(v->path, "/loadBalancerClass") != NULL)) &&
-        !v->is_config)
-        report(c, e, true);
-    e->counts = has_ip || matters(e) || is_variable(c, v);
-    if (!e->counts && !is_common(e))
-        return;
-    e->counts |= v->is_patch || map_find_str(&c->names[!e->side], scope) != NULL;
-    key = arena_printf(c->d->arena, "%s\n%u %s", e->owner, v->order, e->line);
-    e->balance = map_find_str(&c->balances, key);
-    if (e->balance == NULL)
-        (void)map_put_str(&c->balances, key, e->balance = arena_alloc(c->d->arena, sizeof(long)));
-    *e->balance += e->side == NEW ? 1 : -1;
 }
 
 void backstop_check(struct diff *d)
 {
-    const struct unrendered_list none = {0};
-    const struct unrendered_list *new = d->new->unrendered != NULL ? d->new->unrendered : &none;
-    const struct unrendered_list *old = d->old->unrendered != NULL ? d->old->unrendered : &none;
-    const size_t total = new->unread_count + old->unread_count;
-    struct entry *all = arena_calloc(d->arena, total, sizeof(*all));
-    const char **messages = arena_calloc(d->arena, d->unevaluated.count + total, sizeof(*messages));
-    struct check c = {.d = d};
+    CLEANUP(check_done) struct check c = {.diff = d, .arena = arena_new()};
 
+    c.versions[NEW] = version_of(d->new, NEW, c.arena);
+    c.versions[OLD] = version_of(d->old, OLD, c.arena);
+    c.rules = backstop_rules_of(d->old, d->new, c.arena);
+    c.changes_existing_config = changes_existing_config(d);
     for (size_t i = 0; i < d->unevaluated.count; i++)
-        messages[i] = d->unevaluated.items[i];
-    d->unevaluated.items = messages;
-    for (size_t i = 0; i < d->edits.count; i++)
-        c.edits_config |= !d->edits.items[i].is_added;
-    for (size_t i = 0; i < total; i++)
-        all[i] = i < new->unread_count ? entry_of(&c, &new->unread[i], NEW)
-                                       : entry_of(&c, &old->unread[i - new->unread_count], OLD);
-    for (struct entry *e = all; e < all + total; e++) {
-        e->owner = map_find_str(&c.names[!e->side], e->place) != NULL ? e->place : e->value->object;
-        (void)map_put_str(&c.names[e->side], e->owner, e);
-    }
-    for (size_t i = 0; i < total; i++)
-        count(&c, &all[i]);
-    for (const struct entry *e = all; e < all + total; e++) {
-        if (e->counts && (e->side == NEW ? *e->balance > 0 : *e->balance < 0) &&
-            !is_understood(d, e->value))
-            report(&c, e, false);
-    }
-    map_done(&c.names[NEW]);
-    map_done(&c.names[OLD]);
-    map_done(&c.variables);
-    map_done(&c.balances);
-    map_done(&c.reported);
+        add_message(&c, d->unevaluated.items[i]);
+
+    find_twins(&c.versions[NEW], &c.versions[OLD]);
+    each_item(&c, survey);
+    each_item(&c, note_if_unplaced);
+    each_item(&c, count_if_changed);
+    each_item(&c, report_if_changed);
+
+    d->unevaluated.items =
+        arena_memdup(d->arena, c.messages, c.message_count * sizeof(*c.messages));
+    d->unevaluated.count = c.message_count;
 }

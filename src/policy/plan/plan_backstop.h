@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The last check of a change: does it touch text that was not evaluated, and may concern an IP? */
+/*
+ * The backstop is the last check of a change. It objects if the change touches text that `plan` has
+ * not evaluated, and that text may affect an IP.
+ *
+ * - model/unread.h defines the sources of such text, and their values.
+ * - manifest/repository_backstop.c lists the sources, and manifest/unread_values.c their values.
+ * - backstop_rules.c decides whether a value may affect an IP.
+ * - plan_backstop.c finds out which of those values were added or removed.
+ */
 #pragma once
 
 #include "plan/plan_diff.h"

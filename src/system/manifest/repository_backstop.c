@@ -1,231 +1,208 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Collects the values that `plan` does not evaluate, for plan/plan_backstop.h. */
-#include "base/hash.h"
+/* Lists the documents and files that have text which `plan` does not evaluate (model/unread.h). */
 #include "base/text.h"
 #include "manifest/patch_scope.h"
 #include "manifest/placeholder.h"
 #include "manifest/repository_int.h"
-#include "manifest/template_text.h"
+#include "manifest/unread_file.h"
+#include "manifest/unread_values.h"
 #include "model/decode.h"
 
-#include <sys/stat.h>
+#include <string.h>
+#include <strings.h>
 
-#define PROSE " .md .mdx .txt .rst .adoc .html .svg .drawio .excalidraw "
-enum { EMBEDDED_MAX = 3, KEY_MAX = 512, OTHER_FILE_MAX = 1 << 20 };
+static bool are_equal(const struct unread_source *a, const struct unread_source *b)
+{
+    if (a->form != b->form || !str_eq(a->kind, b->kind) || a->is_patch != b->is_patch ||
+        a->is_config != b->is_config || a->is_evaluated != b->is_evaluated ||
+        a->is_left_out != b->is_left_out)
+        return false;
+    return a->form == UNREAD_DOCUMENT ? json_equal(a->document, b->document)
+                                      : unread_files_are_equal(a->file, b->file);
+}
 
-/* Each step down into a document has its own copy. */
-struct walk {
-    struct repository *r;
-    struct unread_value at;
-    unsigned embedded;             /* levels of YAML in a string */
-    bool is_evaluated, is_body;    /* `is_body`: this is a patch, or its text */
-    const json_t *target, *source; /* of that patch; `source` is of Argo CD */
+static const struct unread_reader reader = {
+    .are_equal = are_equal,
+    .each_value = unread_each_value,
+    .text_of_file = unread_file_text,
 };
 
-static void add_value(struct walk w, const char *key, json_t *value);
-
-static int add_embedded(void *arg, json_t *doc, unsigned line, struct err *err)
-{
-    struct walk w = *(struct walk *)arg;
-
-    (void)err;
-    if (*w.at.path == '\0') /* a whole file */
-        w.at.line = line;
-    add_value(w, "", doc);
-    return json_is_string(doc) ? -1 : 0;
-}
-
-/* Splits KEY=VALUE and "KEY: VALUE". Empty values and comments do not count. */
-static void add_line(struct walk w, const char *line)
-{
-    struct unrendered_list *list = &w.r->unrendered;
-    struct arena *a = w.r->arena;
-    const size_t len = strcspn(line, "=:");
-
-    if (strncmp(line + strspn(line, " \t"), "//", 2) == 0)
-        return;
-    if (len <= KEY_MAX &&
-        (line[len] == '=' || (line[len] == ':' && (unsigned char)line[len + 1] <= ' '))) {
-        w.at.path = arena_printf(a, "%s/%s", w.at.path, arena_trimmed(a, line, len));
-        line += len + 1;
-    }
-    w.at.text = arena_trimmed(a, line, strlen(line));
-    if (w.at.is_config || line[strspn(line, " \r\"'~,")] != '\0') {
-        list->unread = array_grow(list->unread, &list->unread_cap, list->unread_count + 1,
-                                  sizeof(*list->unread));
-        list->unread[list->unread_count++] = w.at;
-    }
-}
-
-/* YAML counts by its meaning, and any other text by its lines. */
-static void add_text(struct walk w, const char *text)
-{
-    CLEANUP(input_bytes_done) struct input_bytes s = input_bytes_borrow("", text, strlen(text));
-    CLEANUP(xfreep) char *copy = text_without_comments(s.bytes, s.len);
-    CLEANUP(err_done) struct err err = {0};
-    const size_t before = w.r->unrendered.unread_count;
-
-    s.may_be_values = true;
-    if (w.embedded++ < EMBEDDED_MAX && (strchr(text, '\n') != NULL || w.at.is_patch) &&
-        strstr(text, "{{") == NULL && documents_read_yaml(&s, add_embedded, &w, &err) == 0)
-        return;
-    w.r->unrendered.unread_count = before;
-    for (char *rest = copy, *line; (line = strsep(&rest, "\n")) != NULL;
-         w.at.line += *w.at.path == '\0') {
-        if (line[strspn(line, " \t\r")] == '\0')
-            continue;
-        add_line(w, line);
-        w.at.order += w.at.is_config;
-    }
-}
-
-static void add_member(struct walk w, const json_t *mapping, const char *key, json_t *value)
-{
-    /* A kustomization.yaml has its patches as documents of their own. */
-    if (*w.at.path == '\0' && kustomize_is_file_name(manifest_file_name(w.at.file)) &&
-        (strstr(key, "patches") == key || str_eq(key, "resources")))
-        return;
-    if (str_eq(key, "value") && json_object_get(mapping, "op") != NULL)
-        key = json_member_text(mapping, "path"); /* of a JSON patch */
-    w.target = json_object_get(mapping, "target");
-    w.source = str_eq(key, "kustomize") ? mapping : w.source;
-    w.is_body = str_eq(key, "patch") || str_eq(key, "templatePatch") ||
-                str_eq(key, "patchesStrategicMerge");
-    w.at.is_patch |= w.is_body;
-    w.at.is_config |= (strstr(key, "steellb.io/") == key && placeholder_in(value) != SKIP_NONE) ||
-                      (strstr(key, "/patches/") != NULL && json_is_string(value));
-    w.is_evaluated |= !w.at.is_patch && repository_is_chart_key(key) &&
-                      str_eq(manifest_file_name(w.at.path), "config");
-    w.is_evaluated |= !w.at.is_patch && str_eq(w.at.kind, "Gateway") && str_eq(key, "addresses") &&
-                      placeholder_in(value) == SKIP_NONE;
-    if (str_eq(key, "path") && w.target != NULL && w.r->root != NULL && w.embedded == 0 &&
-        *w.at.object != '\0' && json_is_string(value) && patch_concerns_us(w.target, value))
-        repository_keep_unread_file(w.r,
-                                    arena_printf(w.r->arena, "%s/%s/%s", w.r->root,
-                                                 json_member_text(w.source, "path"),
-                                                 json_string_value(value)),
-                                    true);
-    add_value(w, key + (*key == '/'), value);
-}
-
-/* All of a patch for our objects matters, and so do its target and its place among such patches. */
-static void enter_patch(struct walk *w, const json_t *body)
-{
-    CLEANUP(xfreep) char *target = json_dumps(w->target, JSON_SORT_KEYS);
-
-    w->at.kind =
-        arena_strdup(w->r->arena, json_member_text(w->target != NULL ? w->target : body, "kind"));
-    w->is_evaluated |= patch_is_for_workload(w->target);
-    w->is_body = json_is_string(body);
-    if (!w->at.is_config && w->r->compares && patch_concerns_us(w->target, body)) {
-        w->at.is_config = true;
-        w->at.order =
-            (unsigned)hash_text(HASH_START + w->r->patch_count++, target != NULL ? target : "-");
-    }
-}
-
-static void add_value(struct walk w, const char *key, json_t *value)
-{
-    json_t *member;
-    size_t i;
-
-    if (*key != '\0')
-        w.at.path = arena_printf(w.r->arena, "%s/%s", w.at.path, key);
-    if (w.is_body && !str_eq(key, "patchesStrategicMerge"))
-        enter_patch(&w, value);
-    w.at.order += json_is_false(json_object_get(value, "enabled")); /* it changes all below it */
-    if (json_is_array(value) || json_is_object(value)) {
-        json_array_foreach(value, i, member)
-        {
-            w.at.order += w.at.is_config || str_eq(key, "substituteFrom");
-            add_value(w, str_eq(key, "sources") ? "" : json_member_text(member, "name"), member);
-        }
-        json_object_foreach(value, key, member) add_member(w, value, key, member);
-    } else if (!json_is_null(value) &&
-               (w.at.is_config || !w.is_evaluated || str_eq(key, "loadBalancerClass"))) {
-        CLEANUP(xfreep) char *number = json_dumps(value, JSON_ENCODE_ANY);
-
-        add_text(w, json_is_string(value) || number == NULL ? json_string_value(value) : number);
-    }
-}
-
+/* `doc` is NULL for a whole file. */
 static const char *kind_of(const struct repository *r, const json_t *doc)
 {
     return json_member_text(r->target != NULL ? r->target : doc, "kind");
 }
 
-/* Keeps the text of the file, in which a message finds its line. A pipe cannot be read again. */
-static struct walk walk_of(struct repository *r, const char *path, unsigned line, const json_t *doc)
+static struct unread_source source_of(struct repository *r, enum unread_form form, const char *path,
+                                      const json_t *doc)
 {
-    CLEANUP(input_bytes_done) struct input_bytes s = {0};
-    CLEANUP(err_done) struct err err = {0};
-    struct walk w = {.r = r, .at = r->last_unread};
+    struct unread_source s = {.form = form, .line = 1, .is_patch = r->is_patch};
 
-    if (!str_eq(w.at.file, path)) {
-        w.at.file = arena_strdup(r->arena, path);
-        w.at.name = repository_below_root(r, w.at.file);
-        w.at.content = "";
-        if (!str_eq(path, "-") && input_bytes_open(&s, path, INPUT_BYTES_FILE_ONLY, &err) == 0 &&
-            s.len > 0 && memchr(s.bytes, '\0', s.len) == NULL) {
-            CLEANUP(xfreep) char *text = text_without_comments(s.bytes, s.len);
-
-            w.at.content = arena_strdup(r->arena, text);
-        }
-        r->last_unread = w.at;
-    }
-    w.at.line = line;
-    w.at.is_patch = r->is_patch;
-    w.at.path = "";
-    w.at.kind = arena_strdup(r->arena, kind_of(r, doc));
-    w.at.object =
-        json_object_get(doc, "metadata") != NULL ? repository_name_object(r, doc, path) : w.at.kind;
-    return w;
+    s.file = arena_strdup(r->arena, path);
+    s.name = repository_below_root(r, s.file);
+    s.kind = arena_strdup(r->arena, kind_of(r, doc));
+    s.object =
+        json_object_get(doc, "metadata") != NULL ? repository_name_object(r, doc, s.file) : s.kind;
+    return s;
 }
 
-/* One with neither ports nor a type may be a patch for another tool. */
+static void add_source(struct repository *r, struct unread_source s)
+{
+    struct unread_list *list = &r->unrendered.unread;
+    struct unread_source *last = list->count > 0 ? &list->sources[list->count - 1] : NULL;
+
+    if (last != NULL && last->line < s.line && str_eq(last->file, s.file))
+        last->next_line = s.line;
+    json_incref(s.document);
+    list->reader = &reader;
+    list->sources = array_grow(list->sources, &list->cap, list->count + 1, sizeof(s));
+    list->sources[list->count++] = s;
+}
+
+/* --- files --- */
+
+/* Manuals mention IPs and the word LoadBalancer all the time, and nothing deploys them. */
+static bool is_documentation(const char *path)
+{
+    static const char *const endings[] = {".md",   ".mdx", ".txt",    ".rst",       ".adoc",
+                                          ".html", ".svg", ".drawio", ".excalidraw"};
+    const char *ending = strrchr(manifest_file_name(path), '.');
+
+    for (size_t i = 0; ending != NULL && i < ARRAY_SIZE(endings); i++) {
+        if (strcasecmp(ending, endings[i]) == 0)
+            return true;
+    }
+    return false;
+}
+
+void repository_keep_unread_file(struct repository *r, const char *path)
+{
+    if (r->compares && !is_documentation(path) && unread_file_is_text(path))
+        add_source(r, source_of(r, UNREAD_TEXT_FILE, path, NULL));
+}
+
+void repository_keep_unread_config_file(struct repository *r, const char *path)
+{
+    struct unread_source s = source_of(r, UNREAD_TEXT_FILE, path, NULL);
+
+    s.is_config = true;
+    add_source(r, s);
+}
+
+/* One source stands for all data documents of the file, so that none of them stays in memory. */
+static void keep_data_file(struct repository *r, const char *path)
+{
+    if (str_eq(r->last_data_file, path))
+        return;
+    r->last_data_file = arena_strdup(r->arena, path);
+    add_source(r, source_of(r, UNREAD_DATA_FILE, path, NULL));
+}
+
+/*
+ * An Argo CD Application can name a patch file, which lies in the `folder` of its source:
+ *
+ *     source: {path: apps/web, kustomize: {patches: [{path: ip.yaml, target: {kind: Service}}]}}
+ */
+static void keep_patch_files(struct repository *r, const char *folder, json_t *json)
+{
+    const json_t *target = json_object_get(json, "target"), *path = json_object_get(json, "path");
+    const char *key;
+    json_t *member;
+    size_t i;
+
+    if (target != NULL && json_is_string(path) && patch_concerns_us(target, path)) {
+        CLEANUP(xfreep)
+        char *file = xasprintf("%s/%s/%s", r->root, folder, json_string_value(path));
+
+        repository_keep_unread_config_file(r, file);
+    }
+    json_array_foreach(json, i, member) keep_patch_files(r, folder, member);
+    json_object_foreach(json, key, member)
+    {
+        keep_patch_files(r, str_eq(key, "kustomize") ? json_member_text(json, "path") : folder,
+                         member);
+    }
+}
+
+/* --- documents --- */
+
 static bool is_evaluated_service(const struct repository *r, const json_t *doc)
 {
     const json_t *spec = json_object_get(doc, "spec");
+    const bool has_another_class =
+        str_eq(json_member_text(spec, "type"), "LoadBalancer") &&
+        !str_eq(json_member_text(spec, "loadBalancerClass"), r->unrendered.lb_class);
+    /* Without ports and a type, it may be a patch that another tool applies. */
+    const bool is_fragment =
+        json_object_get(spec, "ports") == NULL && json_object_get(spec, "type") == NULL;
 
-    if (r->is_patch) /* it is applied, or else reported */
+    if (r->is_patch) /* kustomize.c applies it, or reports that it cannot */
         return placeholder_in(doc) == SKIP_NONE;
-    if (str_eq(json_member_text(spec, "type"), "LoadBalancer") &&
-        !str_eq(json_member_text(spec, "loadBalancerClass"), r->unrendered.lb_class))
+    return !has_another_class && !is_fragment && placeholder_of_object(doc) == SKIP_NONE;
+}
+
+static bool is_evaluated(const struct repository *r, const char *kind, const json_t *doc)
+{
+    if (str_eq(kind, "Service"))
+        return is_evaluated_service(r, doc);
+    /* SteelLB reads these three kinds, but they also carry Helm values, variables and settings. */
+    if (str_eq(kind, "ConfigMap") || str_eq(kind, "Secret") || str_eq(kind, "Gateway"))
         return false;
-    return placeholder_of_object(doc) == SKIP_NONE &&
-           (json_object_get(spec, "ports") != NULL || json_object_get(spec, "type") != NULL);
+    return object_kind_is_read(kind);
 }
 
-void repository_keep_unread(struct repository *r, struct document d, bool is_config)
+static void note_value(void *has_values, const struct unread_value *value)
 {
-    CLEANUP(json_decrefp) json_t *doc = repository_decoded(d.json);
-    const char *kind = kind_of(r, doc);
-    struct walk w;
-
-    if (!is_config && !manifest_is_config(doc) &&
-        (!r->compares || str_eq(kind, "CustomResourceDefinition") ||
-         patch_is_for_workload(r->target)))
-        return;
-    w = walk_of(r, d.file, d.line, doc);
-    w.at.is_config = is_config;
-    w.is_evaluated = str_eq(kind, "Service") ? is_evaluated_service(r, doc)
-                                             : object_kind_is_read(kind) &&
-                                                   strstr("ConfigMap Secret Gateway", kind) == NULL;
-    r->patch_count = 0;
-    add_value(w, "", doc);
+    (void)value;
+    *(bool *)has_values = true;
 }
 
-void repository_keep_unread_file(struct repository *r, const char *path, bool is_config)
+static bool has_unread_values(const struct unread_source *s)
 {
-    const char *dot = strrchr(manifest_file_name(path), '.');
-    const char *ending = arena_printf(r->arena, " %s ", dot != NULL ? dot : "-");
-    struct stat st;
-    struct walk w;
+    bool has_values = false;
 
-    if (!is_config && (!r->compares || strstr(PROSE, ending) != NULL || stat(path, &st) < 0 ||
-                       st.st_size > OTHER_FILE_MAX))
+    return !unread_each_value(s, note_value, &has_values) || has_values;
+}
+
+static void keep_document(struct repository *r, struct document d, bool is_config)
+{
+    struct unread_source s = source_of(r, UNREAD_DOCUMENT, d.file, d.json);
+    /* The patch files of a kustomization.yaml are read, and become sources, as patches. */
+    const bool may_name_patch_files =
+        r->root != NULL && *s.object != '\0' && !kustomize_is_file_name(manifest_file_name(d.file));
+
+    s.document = d.json;
+    s.line = d.line;
+    s.is_config = is_config;
+    s.is_evaluated = is_evaluated(r, s.kind, d.json);
+    /* Most evaluated objects have no unread value, and an export of a cluster has thousands. */
+    if (!s.is_evaluated || has_unread_values(&s))
+        add_source(r, s);
+    if (may_name_patch_files)
+        keep_patch_files(r, "", d.json);
+}
+
+void repository_keep_unread_config(struct repository *r, struct document d)
+{
+    keep_document(r, d, true);
+}
+
+/* A CRD only describes fields such as loadBalancerIP, and a Deployment has no IP of its own. */
+static bool cannot_affect_an_ip(const struct repository *r, const json_t *doc)
+{
+    return str_eq(kind_of(r, doc), "CustomResourceDefinition") || patch_is_for_workload(r->target);
+}
+
+void repository_keep_unread(struct repository *r, struct document d)
+{
+    /* The configuration can have options with placeholders. These also count in a comparison with
+     * a cluster. */
+    if (manifest_is_config(d.json))
+        keep_document(r, d, false);
+    else if (!r->compares || cannot_affect_an_ip(r, d.json))
         return;
-    w = walk_of(r, path, 1, NULL);
-    w.at.is_config = is_config;
-    add_text(w, w.at.content);
+    else if (r->is_in_folder && !r->is_patch && unread_is_data(d.json))
+        keep_data_file(r, d.file);
+    else
+        keep_document(r, d, false);
 }

@@ -59,9 +59,8 @@ struct repository {
     /* Documents that are no objects, such as the values of charts; owned, with their JSON. */
     struct document *values;
     size_t value_count, value_cap;
-    bool compares;                   /* with other files, so that all unread values are needed */
-    unsigned patch_count;            /* those that concern us in the current document */
-    struct unread_value last_unread; /* has only the file that was read last */
+    bool compares;              /* with other files, so that all unread text is needed */
+    const char *last_data_file; /* the latest source of the form UNREAD_DATA_FILE */
 
     struct invalid_input *invalid; /* owned */
     size_t invalid_count, invalid_cap;
@@ -101,9 +100,12 @@ const char *repository_unsupported_configurations(const struct repository_folder
 
 /* --- repository_backstop.c --- */
 
-/* These add to `unrendered.unread`. `is_config`: it is configuration with a placeholder. */
-void repository_keep_unread(struct repository *r, struct document d, bool is_config);
-void repository_keep_unread_file(struct repository *r, const char *path, bool is_config);
+/* These add a source to `unrendered.unread`, unless it cannot matter. */
+void repository_keep_unread(struct repository *r, struct document d);
+void repository_keep_unread_file(struct repository *r, const char *path);
+/* The same for configuration with a placeholder, in which any change matters. */
+void repository_keep_unread_config(struct repository *r, struct document d);
+void repository_keep_unread_config_file(struct repository *r, const char *path);
 
 /* --- repository_endpoints.c --- */
 

@@ -140,8 +140,8 @@ static void follow_variables(const struct overrides *o, const char *key, json_t 
     json_t *part =
         json_pack("{s:s, s:O}", "kind", json_member_text(o->deployer->json, "kind"), key, value);
 
-    repository_keep_unread(o->repository, (struct document){part, o->deployer->file, .line = 1},
-                           true);
+    repository_keep_unread_config(o->repository,
+                                  (struct document){part, o->deployer->file, .line = 1});
 }
 
 /* The entry exists even without settings, so that the first one is a change. */
@@ -199,17 +199,12 @@ static void note_application(const struct overrides *o, const json_t *spec)
 /* All values of an object change when its file enters or leaves the resources. */
 static void mark_left_out(struct repository *r)
 {
-    const char *file = NULL;
-    bool is_out = false;
+    for (size_t i = 0; i < r->unrendered.unread.count; i++) {
+        struct unread_source *s = &r->unrendered.unread.sources[i];
+        const bool is_resource = *s->kind != '\0' && !s->is_patch &&
+                                 !kustomize_is_file_name(manifest_file_name(s->file));
 
-    for (size_t i = 0; i < r->unrendered.unread_count; i++) {
-        struct unread_value *v = &r->unrendered.unread[i];
-
-        if (v->file != file)
-            is_out =
-                !kustomize_is_file_name(manifest_file_name(v->file)) && is_left_out(r, v->file);
-        file = v->file;
-        v->order += is_out && !v->is_patch && *v->kind != '\0';
+        s->is_left_out = is_resource && is_left_out(r, s->file);
     }
 }
 

@@ -27,7 +27,7 @@ void repository_note_object(struct repository *r, struct document d)
     if (may_concern_addresses(d.json))
         unrendered_read(&r->unrendered, add_object(r, d.json, d.file), "", d.json);
     if (manifest_is_config(d.json))
-        repository_keep_unread(r, d, true);
+        repository_keep_unread_config(r, d);
 }
 
 static bool is_gateway(const json_t *doc)

@@ -33,7 +33,7 @@ static void report(const struct search *s, const char *values, const char *what)
     if (!values_concern_us(text))
         return;
     if (text_is_template(text))
-        repository_keep_unread(r, (struct document){part, d->file, .line = d->line}, true);
+        repository_keep_unread_config(r, (struct document){part, d->file, .line = d->line});
     else if (r->unreadable == NULL)
         r->unreadable =
             arena_printf(r->arena, "%s:%u: %s. Correct %s", d->file, d->line, s->fault, what);
