@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from manifests import l2, pool
+from manifests import bgp, l2, peer, pool
 
 IPS = "metallb.io/loadBalancerIPs"
 HOME, SMALLER, OTHER = (pool("home", addresses) for addresses in ("192.0.2.240-192.0.2.249", "192.0.2.244-192.0.2.249", "192.0.2.0/29"))
@@ -120,6 +120,43 @@ def test_a_load_balancer_without_a_request(compare):
     assert result.status == 0
     assert "not seen: the effect on the Services of HelmRelease network/ingress, which was not rendered" in result.out
     assert "nothing changes" not in result.out
+
+
+UNPINNED = {"app.yaml": [release({"service": {"type": "LoadBalancer"}})]}
+EDGE, STATIC = pool("edge", "198.51.100.0/29"), pool("edge", "198.51.100.0/29", autoAssign=False)
+ROUTER = peer("router", "192.0.2.254")
+UNANNOUNCED = (3, [("unannounced", None, None)])
+
+
+@pytest.mark.parametrize(("old", "new", "expected"), [
+    ([HOME, l2()], [HOME], UNANNOUNCED),
+    ([HOME, bgp(), ROUTER], [HOME, ROUTER], UNANNOUNCED),
+    ([HOME, bgp(), ROUTER], [HOME, bgp()], UNANNOUNCED),
+    ([HOME, l2(ipAddressPools=["home"])], [pool("new", "192.0.2.240-192.0.2.249"), l2(ipAddressPools=["home"])], UNANNOUNCED),
+    ([HOME, STATIC, l2()], [HOME, STATIC, l2(ipAddressPools=["edge"])], UNANNOUNCED),
+    ([STATIC, l2()], [STATIC], UNANNOUNCED),
+    ([HOME, STATIC, l2()], [OTHER, STATIC, l2()], (3, [("pool-goes", None, None)])),
+    ([HOME, EDGE, l2()], [HOME, EDGE, l2(ipAddressPools=["edge"])], (4, [])),
+    ([HOME, STATIC, l2()], [HOME, STATIC, l2(ipAddressPools=["home"])], (0, [])),
+    ([HOME, l2(), ROUTER], [HOME, bgp(), ROUTER], (0, [])),
+    ([HOME, bgp()], [HOME, bgp("renamed")], (0, [])),
+    ([HOME], [SMALLER], (0, [])),
+])
+def test_the_pools_of_a_chart_without_a_request(compare, old, new, expected):
+    assert outcome(compare, (old, UNPINNED), (new, UNPINNED)) == expected
+
+
+@pytest.mark.parametrize(("values", "remaining", "status"), [
+    ({"annotations": {"metallb.io/address-pool": "edge"}}, "home", 3), ({"annotations": {"metallb.io/address-pool": "edge"}}, "edge", 0),
+    (asking("${IP}"), "home", 4), (asking("192.0.2.240"), "home", 0)])
+def test_one_of_two_pools_is_no_longer_announced(compare, values, remaining, status):
+    files = {"app.yaml": [release(values)]}
+    assert compare(([HOME, STATIC, l2()], files), ([HOME, STATIC, l2(ipAddressPools=[remaining])], files)).status == status
+
+
+def test_a_requested_ip_loses_the_last_router(compare):
+    files = {"app.yaml": [release(asking("192.0.2.240"))]}
+    assert outcome(compare, ([HOME, bgp(), ROUTER], files), ([HOME, bgp()], files)) == (3, [("unannounced", "192.0.2.240", None)])
 
 
 def test_a_requested_pool_goes(compare):

@@ -267,7 +267,8 @@ static void request_line(struct text *t, const struct request_change *c)
         text_printf(t, "%s is lost", ip_format(c->from).s);
         break;
     case REQUEST_UNANNOUNCED:
-        text_printf(t, "%s is no longer announced", ip_format(c->from).s);
+        text_printf(t, "%s is no longer announced",
+                    c->from.family != IP_NONE ? ip_format(c->from).s : "its address");
         break;
     case REQUEST_NO_GATEWAY:
         text_printf(t, "%s loses its gateway",

@@ -46,7 +46,7 @@ struct tally {
 };
 
 struct check {
-    struct diff *diff;
+    const struct diff *diff;
     struct arena *arena; /* for everything but the messages */
     struct version versions[SIDES];
     struct backstop_rules rules;
@@ -122,16 +122,11 @@ static bool is_reported(const struct check *c, const struct item *item)
     return map_find_str(&c->reported_places, item->place) != NULL;
 }
 
-static void add_message(struct check *c, const char *message)
-{
-    c->messages = array_grow(c->messages, &c->message_cap, c->message_count + 1, sizeof(message));
-    c->messages[c->message_count++] = message;
-}
-
 static void report(struct check *c, struct item *item, const char *message)
 {
     (void)map_put_str(&c->reported_places, item->place, item);
-    add_message(c, message);
+    c->messages = array_grow(c->messages, &c->message_cap, c->message_count + 1, sizeof(message));
+    c->messages[c->message_count++] = message;
 }
 
 static const char *file_and_line(const struct visit *at, const struct unread_value *v)
@@ -350,7 +345,7 @@ static bool changes_existing_config(const struct diff *d)
     return false;
 }
 
-void backstop_check(struct diff *d)
+struct string_list backstop_check(const struct diff *d)
 {
     CLEANUP(check_done) struct check c = {.diff = d, .arena = arena_new()};
 
@@ -358,8 +353,6 @@ void backstop_check(struct diff *d)
     c.versions[OLD] = version_of(d->old, OLD, c.arena);
     c.rules = backstop_rules_of(d->old, d->new, c.arena);
     c.changes_existing_config = changes_existing_config(d);
-    for (size_t i = 0; i < d->unevaluated.count; i++)
-        add_message(&c, d->unevaluated.items[i]);
 
     find_twins(&c.versions[NEW], &c.versions[OLD]);
     each_item(&c, survey);
@@ -367,7 +360,7 @@ void backstop_check(struct diff *d)
     each_item(&c, count_if_changed);
     each_item(&c, report_if_changed);
 
-    d->unevaluated.items =
-        arena_memdup(d->arena, c.messages, c.message_count * sizeof(*c.messages));
-    d->unevaluated.count = c.message_count;
+    return (struct string_list){
+        .items = arena_memdup(d->arena, c.messages, c.message_count * sizeof(*c.messages)),
+        .count = c.message_count};
 }

@@ -12,5 +12,5 @@
 
 #include "plan/plan_diff.h"
 
-/* Adds a message with a file and a line to d->unevaluated for each such object or file. */
-void backstop_check(struct diff *d);
+/* Returns a message with a file and a line for each such object or file, in the arena of `d`. */
+struct string_list backstop_check(const struct diff *d);

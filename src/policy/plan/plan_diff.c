@@ -353,6 +353,17 @@ static void warn_corrected_faults(struct diff *d)
     }
 }
 
+static void add_unevaluated(struct diff *d, struct string_list more)
+{
+    const char **all = arena_calloc(d->arena, d->unevaluated.count + more.count, sizeof(*all));
+
+    for (size_t i = 0; i < d->unevaluated.count; i++)
+        all[i] = d->unevaluated.items[i];
+    for (size_t i = 0; i < more.count; i++)
+        all[d->unevaluated.count++] = more.items[i];
+    d->unevaluated.items = all;
+}
+
 void diff_compute(struct diff *ret, const struct plan *old, const struct plan *new)
 {
     struct diff d = {.arena = arena_new(), .old = old, .new = new};
@@ -372,7 +383,8 @@ void diff_compute(struct diff *ret, const struct plan *old, const struct plan *n
         warn_corrected_faults(&d);
     d.unevaluated = unrendered_unevaluated(
         old, new, d.edits.count + d.address_count + d.unrendered.count > 0, d.arena);
-    backstop_check(&d);
+    add_unevaluated(&d, d.unrendered.doubts);
+    add_unevaluated(&d, backstop_check(&d));
     *ret = d;
 }
 

@@ -114,6 +114,7 @@ struct comparison {
     const struct plan *old, *new;
     const struct unrendered *before, *after; /* `before` may be NULL */
     struct unrendered_diff *diff;
+    struct arena *arena; /* of the diff's lists */
 };
 
 static void add_change(const struct comparison *c, struct request_change change)
@@ -157,6 +158,14 @@ static bool is_advertised(const struct pool *p)
     return p->l2_count + p->bgp_count > 0;
 }
 
+/* `p` is of the new plan. If the old one has no BGPPeer either, the peers are defined elsewhere. */
+static bool is_announced_afterwards(const struct comparison *c, const struct pool *p)
+{
+    const bool loses_all_peers = c->old->cfg->peer_count > 0 && c->new->cfg->peer_count == 0;
+
+    return p->l2_count > 0 || (p->bgp_count > 0 && !loses_all_peers);
+}
+
 /* A Service keeps an address that it no longer requests, unless it requests another one. */
 static void compare_address(const struct comparison *c, const char *path, struct ip ip)
 {
@@ -171,7 +180,7 @@ static void compare_address(const struct comparison *c, const char *path, struct
         change.outcome = REQUEST_MOVES;
     else if (change.to.family != IP_NONE || after == NULL)
         change = (struct request_change){.outcome = REQUEST_LOSES, .path = path, .from = ip};
-    else if (is_advertised(before) && !is_advertised(after))
+    else if (is_advertised(before) && !is_announced_afterwards(c, after))
         change.outcome = REQUEST_UNANNOUNCED;
     else if (gateway_loss(c->old, c->new, ip).family != IP_NONE)
         change.outcome = REQUEST_NO_GATEWAY;
@@ -191,14 +200,20 @@ static void note_new_address(const struct comparison *c, const char *path, struc
     add_change(c, (struct request_change){.outcome = REQUEST_GETS, .path = path, .to = ip});
 }
 
+static bool pools_overlap(const struct pool *a, const struct pool *b)
+{
+    for (size_t k = 0; k < a->prefix_count * b->prefix_count; k++) {
+        if (prefix_overlaps(a->prefixes[k / b->prefix_count], b->prefixes[k % b->prefix_count]))
+            return true;
+    }
+    return false;
+}
+
 static bool pool_remains(const struct pool *p, const struct snapshot *in)
 {
     for (size_t i = 0; i < in->pool_count; i++) {
-        for (size_t k = 0; k < in->pools[i].prefix_count * p->prefix_count; k++) {
-            if (prefix_overlaps(in->pools[i].prefixes[k / p->prefix_count],
-                                p->prefixes[k % p->prefix_count]))
-                return true;
-        }
+        if (pools_overlap(&in->pools[i], p))
+            return true;
     }
     return false;
 }
@@ -230,6 +245,80 @@ static bool loses_gateway(const struct comparison *c, const struct pool *p)
     return false;
 }
 
+/* Whether IPs of the old pool remain in a pool, but nothing announces them any more. */
+static bool becomes_unannounced(const struct comparison *c, const struct pool *p)
+{
+    const struct snapshot *new = c->new->cfg;
+    bool remains = false;
+
+    for (size_t i = 0; i < new->pool_count; i++) {
+        const struct pool *after = &new->pools[i];
+
+        if (p->prefix_count > 0 ? !pools_overlap(after, p) : !str_eq(after->name, p->name))
+            continue;
+        if (is_announced_afterwards(c, after))
+            return false;
+        remains = true;
+    }
+    return remains && is_advertised(p);
+}
+
+static bool assigns_automatically(const struct snapshot *s)
+{
+    for (size_t i = 0; i < s->pool_count; i++) {
+        if (s->pools[i].auto_assign)
+            return true;
+    }
+    return false;
+}
+
+/* Whether the source may have an IP of the old pool, other than one that it requests literally. */
+static bool may_have_ip_from(const struct comparison *c, const struct pool *p)
+{
+    const struct unrendered *u = c->before;
+
+    /* If no pool assigns automatically, the chart must have a request that was not recognized. */
+    if (u->request_count == 0)
+        return p->auto_assign || !assigns_automatically(c->old->cfg);
+    for (size_t i = 0; i < u->request_count; i++) {
+        const struct value_request *r = &u->requests[i];
+
+        if (has_placeholder(r) || (r->is_pool && str_eq(r->text, p->name)))
+            return true;
+    }
+    return false;
+}
+
+/* The IP of the source is not known, so it is certain to suffer only if all its pools do. */
+static void compare_possible_pools(const struct comparison *c)
+{
+    const struct snapshot *old = c->old->cfg;
+    const struct pool *unannounced = NULL;
+    size_t gone = 0, unharmed = 0;
+
+    for (size_t i = 0; i < old->pool_count; i++) {
+        const struct pool *p = &old->pools[i];
+
+        if (!may_have_ip_from(c, p))
+            continue;
+        if (becomes_unannounced(c, p))
+            unannounced = p;
+        else if (p->prefix_count > 0 && !pool_remains(p, c->new->cfg))
+            gone++;
+        else
+            unharmed++;
+    }
+    if (unannounced != NULL && unharmed == 0)
+        add_change(c, (struct request_change){.outcome = REQUEST_UNANNOUNCED, .path = ""});
+    else if (gone > 0 && unharmed == 0)
+        add_change(c, (struct request_change){.outcome = REQUEST_POOL_GOES, .path = ""});
+    else if (unannounced != NULL)
+        c->diff->doubts.items[c->diff->doubts.count++] = arena_printf(
+            c->arena,
+            "%s may have an IP of pool %s, which is no longer announced. To find out, compare with the cluster: `kubectl steellb plan -f`.",
+            c->after->name, unannounced->name);
+}
+
 static void compare_pools(const struct comparison *c)
 {
     size_t count = c->diff->count;
@@ -249,6 +338,8 @@ static void compare_pools(const struct comparison *c)
     else if (c->before->request_count == 0 && c->old->cfg->pool_count == 1 &&
              loses_gateway(c, c->old->cfg->pools))
         add_change(c, (struct request_change){.outcome = REQUEST_NO_GATEWAY, .path = ""});
+    if (c->diff->count == count)
+        compare_possible_pools(c);
 }
 
 static void each_address(const struct comparison *c, const struct unrendered *u,
@@ -280,12 +371,13 @@ struct unrendered_diff unrendered_compare(const struct plan *old, const struct p
     struct unrendered_diff d = {
         .changed.items = arena_calloc(a, old_count + new_count, sizeof(const char *)),
         .same.items = arena_calloc(a, new_count, sizeof(const char *)),
+        .doubts.items = arena_calloc(a, new_count, sizeof(const char *)),
     };
 
     for (size_t i = 0; i < new_count; i++) {
         const struct unrendered *after = &new->unrendered->items[i];
-        const struct comparison c = {old, new, unrendered_find(old->unrendered, after->name), after,
-                                     &d};
+        const struct comparison c = {old,   new, unrendered_find(old->unrendered, after->name),
+                                     after, &d,  a};
         struct string_list *list =
             c.before != NULL && c.before->digest == after->digest ? &d.same : &d.changed;
 

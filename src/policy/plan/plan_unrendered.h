@@ -11,7 +11,7 @@ enum request_outcome {
     REQUEST_GETS,        /* `to` is requested anew */
     REQUEST_MOVES,       /* `to` is requested instead of `from` */
     REQUEST_LOSES,       /* `from` is in no pool any more */
-    REQUEST_UNANNOUNCED, /* the pool of `from` has no advertisement any more */
+    REQUEST_UNANNOUNCED, /* nothing announces `from`, or else its possible pools, any more */
     REQUEST_POOL_GOES,   /* none is requested, and no address remains that it can have */
     REQUEST_NO_GATEWAY,  /* `from`, or else the requested pool, loses its gateway */
 };
@@ -29,6 +29,7 @@ struct unrendered_diff {
     bool disturbs;
     struct string_list changed; /* the names of those that differ, or exist in one plan only */
     struct string_list same;
+    struct string_list doubts; /* a message for each one whose IP is unknown, and may be harmed */
 };
 
 /* Both plans need a configuration for `changes`. The lists are in the arena. */
