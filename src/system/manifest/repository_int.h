@@ -44,6 +44,7 @@ struct repository {
     size_t document_count, document_cap;
     struct repository_folder *folders; /* those read; the user named the first */
     size_t folder_count, folder_cap;
+    struct map folder_indexes;       /* realpath -> int */
     size_t file_count, object_count; /* numbers of those read */
     size_t paths_named;              /* number of folders that the user named so far */
     struct map files;                /* those read: realpath -> struct repository_file */
@@ -133,6 +134,11 @@ void repository_note_overrides(struct repository *r);
 /* Returns a new reference. A Secret then has the text of its `data` in `stringData`, too. */
 json_t *repository_decoded(json_t *doc);
 
+/* --- repository_data.c --- */
+
+/* Adds a document that is no object to `values`, or the part of it that can matter. */
+void repository_keep_values(struct repository *r, struct document d);
+
 /* --- repository_values.c --- */
 
 /* Sets `unreadable` for invalid Helm values in a string. */
@@ -160,6 +166,8 @@ extern const struct chart_kind repository_chart_kinds[CHART_KINDS];
 bool repository_is_chart_key(const char *key); /* of `config`, such as "ipAddressPools" */
 /* "Kind namespace/name", or the file if SOPS has encrypted these. */
 const char *repository_name_object(struct repository *r, const json_t *doc, const char *path);
+/* Returns the index of the folder with that realpath, or NO_FOLDER. */
+int repository_find_folder(const struct repository *r, const char *real);
 /* The same path in two checkouts. */
 const char *repository_below_root(const struct repository *r, const char *path);
 

@@ -22,8 +22,11 @@ static void add_invalid(struct repository *r, struct invalid_input input)
 
 void repository_skip_file(struct repository *r, const char *text, const struct err *err)
 {
+    /* The text is later searched only for objects, and a file without them can be large. */
+    const char *objects = strstr(text, "kind") != NULL ? text : "";
+
     add_invalid(
-        r, (struct invalid_input){.text = text, .error = arena_strdup(r->arena, err_text(err))});
+        r, (struct invalid_input){.text = objects, .error = arena_strdup(r->arena, err_text(err))});
 }
 
 static bool object_concerns_us(const json_t *doc, const char *text)

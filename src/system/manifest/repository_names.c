@@ -15,6 +15,13 @@ const char *repository_below_root(const struct repository *r, const char *path)
     return len > 0 && strncmp(path, r->root, len) == 0 && path[len] == '/' ? path + len + 1 : path;
 }
 
+int repository_find_folder(const struct repository *r, const char *real)
+{
+    const int *index = real != NULL ? map_find_str(&r->folder_indexes, real) : NULL;
+
+    return index != NULL ? *index : NO_FOLDER;
+}
+
 const char *repository_name_object(struct repository *r, const json_t *doc, const char *path)
 {
     const char *namespace = repository_meta_text(doc, "namespace"),

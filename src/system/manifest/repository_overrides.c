@@ -81,15 +81,14 @@ static bool is_within(const char *folder, const char *path)
 static bool is_left_out(const struct repository *r, const char *file)
 {
     CLEANUP(xfreep) char *real = realpath(file, NULL);
+    int folder;
 
     if (real == NULL || map_find_str(&r->listed, real) != NULL)
         return false;
     *strrchr(real, '/') = '\0';
-    for (size_t i = 0; i < r->folder_count; i++) {
-        if (str_eq(r->folders[i].path, real))
-            return json_object_get(r->folders[i].kustomization.json, "resources") != NULL;
-    }
-    return false;
+    folder = repository_find_folder(r, real);
+    return folder != NO_FOLDER &&
+           json_object_get(r->folders[folder].kustomization.json, "resources") != NULL;
 }
 
 struct overrides {

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Any document that is no object may be the values of a chart. It may also be a dashboard or a lock
+ * file, which takes 20 times its size in memory. Only these parts of it are needed later:
+ *
+ * - repository_chart.c and repository_nulls.c need the configuration for SteelLB's chart.
+ * - repository_nulls.c needs each null that Helm would merge with other values.
+ * - Both, and repository_values.c, need the strings that may contain further values.
+ */
+#include "base/text.h"
+#include "manifest/repository_int.h"
+#include "manifest/unread_values.h"
+#include "manifest/unrelated.h"
+
+#include <string.h>
+
+static bool may_contain_values(const char *text)
+{
+    return strstr(text, "config") != NULL || path_concerns_us(text) || values_concern_us(text);
+}
+
+static json_t *needed_part(json_t *value, bool is_merged);
+
+/* Helm replaces a list as a whole, so a null in it removes nothing. */
+static json_t *needed_items(const json_t *list)
+{
+    json_t *kept = json_array();
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        json_t *part = needed_part(json_array_get(list, i), false);
+
+        if (part != NULL)
+            (void)json_array_append_new(kept, part);
+    }
+    return kept;
+}
+
+static json_t *needed_members(json_t *mapping, bool is_merged)
+{
+    json_t *kept = json_object(), *member;
+    const char *key;
+
+    json_object_foreach(mapping, key, member)
+    {
+        const bool starts_values = strncmp(key, "values", strlen("values")) == 0;
+        json_t *part = repository_is_chart_key(key)
+                           ? json_incref(member)
+                           : needed_part(member, is_merged || starts_values);
+
+        if (part != NULL)
+            (void)json_object_set_new(kept, key, part);
+    }
+    return kept;
+}
+
+/* Returns a new reference, or NULL if nothing is needed. */
+static json_t *needed_part(json_t *value, bool is_merged)
+{
+    CLEANUP(json_decrefp) json_t *kept = NULL;
+
+    if (json_is_null(value))
+        return is_merged ? json_null() : NULL;
+    if (json_is_string(value))
+        return may_contain_values(json_string_value(value)) ? json_incref(value) : NULL;
+    if (json_is_array(value))
+        kept = needed_items(value);
+    else if (json_is_object(value))
+        kept = needed_members(value, is_merged);
+    return json_array_size(kept) + json_object_size(kept) > 0 ? TAKE(kept) : NULL;
+}
+
+void repository_keep_values(struct repository *r, struct document d)
+{
+    const bool is_needed_whole = !unread_is_data(d.json) || repository_has_chart_objects(d.json);
+
+    d.json = is_needed_whole ? json_incref(d.json) : needed_part(d.json, true);
+    if (d.json == NULL)
+        return;
+    d.file = arena_strdup(r->arena, d.file);
+    d.folder = r->is_in_folder ? r->folder : NO_FOLDER;
+    r->values = array_grow(r->values, &r->value_cap, r->value_count + 1, sizeof(*r->values));
+    r->values[r->value_count++] = d;
+}
