@@ -16,6 +16,7 @@ fuzz_targets = {
   'admission_review': [webhook],
   'adopt_from': [migrate, jansson],
   'arp': [l2],
+  'backstop': [cli, jansson],
   'bfd': [bfd],
   'bfd_fsm': [bfd],
   'bgp_fsm': [bgp, rib_message],
