@@ -154,6 +154,8 @@ static void search_member(struct search *s, const char *key, const json_t *value
 {
     size_t len = s->path.len;
 
+    if (len + strlen(key) > UNREAD_PATH_MAX) /* each request below it would keep a copy */
+        return;
     text_printf(&s->path, "%s%s", len > 0 ? "." : "", key);
     search_value(s, key, value);
     text_end_at(&s->path, s->path.chars + len);

@@ -255,8 +255,14 @@ bool kustomize_targets(const json_t *target, const json_t *object)
 
 enum { DEPTH_MAX = 10 }; /* limit for nested folders */
 
+struct document_link {
+    const struct document *document;
+    const struct document_link *next;
+};
+
 struct built {
-    struct document *items; /* owned, with their values */
+    const struct document_link **by_folder; /* the input */
+    struct document *items;                 /* owned, with their values */
     size_t count, cap;
     struct fault_list *warnings; /* borrowed */
     bool selects_namespaces;     /* a pool depends on the labels of Namespaces */
@@ -436,15 +442,13 @@ static void build(struct built *b, const struct repository *r, int folder, unsig
                               json_object_get(f->kustomization.json, "helmCharts") != NULL ||
                               json_object_get(f->kustomization.json, "generators") != NULL;
     own = b->count;
-    for (size_t i = 0; i < r->document_count; i++) {
-        const struct document *d = &r->documents[i];
-
-        if (d->folder == folder && !d->is_patch && !lay_over(b, from, own, d))
-            built_add(b, d);
+    for (const struct document_link *l = b->by_folder[folder]; l != NULL; l = l->next) {
+        if (!l->document->is_patch && !lay_over(b, from, own, l->document))
+            built_add(b, l->document);
     }
-    for (size_t i = 0; i < r->document_count; i++) {
-        if (r->documents[i].folder == folder && r->documents[i].is_patch)
-            patch_all(b, from, &r->documents[i]);
+    for (const struct document_link *l = b->by_folder[folder]; l != NULL; l = l->next) {
+        if (l->document->is_patch)
+            patch_all(b, from, l->document);
     }
     complete_all(b, from, &f->kustomization);
     for (size_t i = from; i < b->count; i++)
@@ -477,10 +481,29 @@ static void build_deployed(struct built *b, struct repository *r, int folder)
         add_digests(repository_note_unsupported(r, b->culprit, b->unsupported), r, folder, 0);
 }
 
+/* Returns a list for each folder, in the order of the documents. */
+static const struct document_link **documents_by_folder(const struct repository *r, struct arena *a)
+{
+    const struct document_link **first = arena_calloc(a, r->folder_count, sizeof(void *));
+
+    for (size_t i = r->document_count; i-- > 0;) {
+        const struct document *d = &r->documents[i];
+        struct document_link *link;
+
+        if (d->folder == NO_FOLDER)
+            continue;
+        link = arena_alloc(a, sizeof(*link));
+        *link = (struct document_link){.document = d, .next = first[d->folder]};
+        first[d->folder] = link;
+    }
+    return first;
+}
+
 void repository_build(struct manifest *m)
 {
     struct repository *r = m->repository;
-    struct built b = {.warnings = &m->warnings};
+    CLEANUP(arena_freep) struct arena *scratch = arena_new();
+    struct built b = {.by_folder = documents_by_folder(r, scratch), .warnings = &m->warnings};
 
     for (size_t i = 0; i < r->document_count; i++) {
         const json_t *spec = json_object_get(r->documents[i].json, "spec");

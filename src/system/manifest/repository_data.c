@@ -9,10 +9,24 @@
  */
 #include "base/text.h"
 #include "manifest/repository_int.h"
+#include "manifest/unread_file.h"
 #include "manifest/unread_values.h"
 #include "manifest/unrelated.h"
 
 #include <string.h>
+#include <sys/stat.h>
+
+enum { BULK_MIN = 1 << 20 };
+
+bool repository_is_bulk_data(const char *path)
+{
+    static const char *const signs[] = {"apiVersion",   "oadBalancer",    "metallb", "steellb",
+                                        "AddressPools", "Advertisements", "bgpPeers"};
+    struct stat st;
+
+    return stat(path, &st) == 0 && st.st_size > BULK_MIN &&
+           !unread_file_may_contain(path, signs, ARRAY_SIZE(signs));
+}
 
 static bool may_contain_values(const char *text)
 {

@@ -136,6 +136,9 @@ json_t *repository_decoded(json_t *doc);
 
 /* --- repository_data.c --- */
 
+/* Whether it is a large file without any sign of an object or of values for a load balancer. Even
+ * parsing it once would take too much memory. */
+bool repository_is_bulk_data(const char *path);
 /* Adds a document that is no object to `values`, or the part of it that can matter. */
 void repository_keep_values(struct repository *r, struct document d);
 

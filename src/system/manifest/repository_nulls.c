@@ -65,6 +65,8 @@ static bool search(struct search *s, struct place at, json_t *value)
     bool defines = at.is_ours && !(repository_is_chart_key(at.key) && json_is_object(value));
     json_t *member;
 
+    if (strlen(at.path) > UNREAD_PATH_MAX) /* each value below it would get a copy */
+        return false;
     if (json_is_null(value)) {
         at.next = s->nulls;
         s->nulls = arena_memdup(s->arena, &at, sizeof(at));

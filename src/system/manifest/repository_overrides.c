@@ -58,23 +58,51 @@ static const bool *folders_with_ours(struct repository *r)
     return has;
 }
 
-/* The user may have named any folder of the repository, so `path` can start at any depth. */
-static bool is_within(const char *folder, const char *path)
+struct folder_link {
+    size_t folder;
+    const struct folder_link *next;
+};
+
+static void link_folder(struct map *by_path, const char *path, size_t len, size_t folder,
+                        struct arena *a)
+{
+    struct folder_link *first = arena_alloc(a, sizeof(*first));
+
+    first->folder = folder;
+    first->next = map_put(by_path, path, len, first);
+}
+
+/* The user may have named any folder of the repository, so a deployer's path can start at any
+ * depth. The folder /git/apps/web is thus within "apps", "git/apps" and others, and within "". */
+static void index_by_path(struct map *ret, struct repository *r, const bool *has_ours)
+{
+    for (size_t i = 0; i < r->folder_count; i++) {
+        if (!has_ours[i])
+            continue;
+        link_folder(ret, "", 0, i, r->arena);
+        for (const char *slash = strchr(r->folders[i].path, '/'); slash != NULL;
+             slash = strchr(slash + 1, '/')) {
+            const char *start = slash + 1;
+
+            for (size_t len = 1; start[len - 1] != '\0'; len++) {
+                if (start[len] == '/' || start[len] == '\0')
+                    link_folder(ret, start, len, i, r->arena);
+            }
+        }
+    }
+}
+
+/* A path with a placeholder may contain any folder. */
+static const struct folder_link *folders_within(const struct map *by_path, const char *path)
 {
     size_t len;
 
     while (*path == '/' || (path[0] == '.' && (path[1] == '/' || path[1] == '\0')))
         path++;
-    len = strlen(path);
+    len = strpbrk(path, "${") == NULL ? strlen(path) : 0;
     while (len > 0 && path[len - 1] == '/')
         len--;
-    if (len == 0 || strpbrk(path, "${") != NULL)
-        return true;
-    for (const char *at = strchr(folder, '/'); at != NULL; at = strchr(at + 1, '/')) {
-        if (strncmp(at + 1, path, len) == 0 && (at[len + 1] == '/' || at[len + 1] == '\0'))
-            return true;
-    }
-    return false;
+    return map_find(by_path, path, len);
 }
 
 /* Whether the kustomization.yaml beside the file has resources, and the file is not among them. */
@@ -93,22 +121,21 @@ static bool is_left_out(const struct repository *r, const char *file)
 
 struct overrides {
     struct repository *repository;
-    const bool *has_ours; /* by folder */
-    bool *is_deployed;    /* by folder; deploys_ours sets it if a deployer applies the folder */
+    const bool *has_ours;    /* by folder */
+    bool *is_deployed;       /* by folder; deploys_ours sets it if a deployer applies the folder */
+    struct map ours_by_path; /* the folders that have ours, as lists of struct folder_link */
     const struct document *deployer;
 };
 
 static bool deploys_ours(const struct overrides *o, const char *path)
 {
-    bool does = false;
+    const struct folder_link *first = folders_within(&o->ours_by_path, path);
 
-    for (size_t i = 0; i < o->repository->folder_count; i++) {
-        if (o->has_ours[i] && is_within(o->repository->folders[i].path, path)) {
-            does = true;
-            o->is_deployed[i] |= !is_left_out(o->repository, o->deployer->file);
-        }
+    if (first != NULL && !is_left_out(o->repository, o->deployer->file)) {
+        for (const struct folder_link *link = first; link != NULL; link = link->next)
+            o->is_deployed[link->folder] = true;
     }
-    return does;
+    return first != NULL;
 }
 
 /* Flux and Argo CD can delete the objects of a folder that they no longer deploy. */
@@ -209,9 +236,11 @@ static void mark_left_out(struct repository *r)
 
 void repository_note_overrides(struct repository *r)
 {
-    struct overrides o = {r, folders_with_ours(r),
-                          arena_calloc(r->arena, r->folder_count, sizeof(bool)), NULL};
+    struct overrides o = {.repository = r,
+                          .has_ours = folders_with_ours(r),
+                          .is_deployed = arena_calloc(r->arena, r->folder_count, sizeof(bool))};
 
+    index_by_path(&o.ours_by_path, r, o.has_ours);
     for (size_t i = 0; i < r->deployer_count; i++) {
         const json_t *spec = json_object_get(r->deployers[i].json, "spec");
         const json_t *template = json_object_get(spec, "template");
@@ -224,4 +253,5 @@ void repository_note_overrides(struct repository *r)
     }
     note_abandoned(&o);
     mark_left_out(r);
+    map_done(&o.ours_by_path);
 }

@@ -217,18 +217,39 @@ static void read_referenced(struct repository *r, struct unrendered *u, const js
     unrendered_read(&r->unrendered, u, path, part != NULL ? part : doc);
 }
 
+/* The ConfigMaps and Secrets that have one name, in the order of the documents. */
+struct namesake {
+    json_t *doc;
+    const struct namesake *next;
+};
+
+static void index_by_name(struct map *ret, struct repository *r)
+{
+    for (size_t i = r->document_count; i-- > 0;) {
+        json_t *doc = r->documents[i].json;
+        struct namesake *first;
+
+        if (!manifest_is_settled(doc))
+            continue;
+        first = arena_alloc(r->arena, sizeof(*first));
+        first->doc = doc;
+        first->next = map_put_str(ret, repository_meta_text(doc, "name"), first);
+    }
+}
+
 /* The ConfigMaps and Secrets that a release names. */
-static void read_references(struct repository *r, struct unrendered *u, const json_t *release,
-                            const json_t *references)
+static void read_references(struct repository *r, struct unrendered *u, const struct map *by_name,
+                            const json_t *release, const json_t *references)
 {
     json_t *reference;
     size_t at;
 
     json_array_foreach(references, at, reference)
     {
-        for (size_t i = 0; i < r->document_count; i++) {
-            if (is_named(r->documents[i].json, release, reference)) {
-                CLEANUP(json_decrefp) json_t *doc = repository_decoded(r->documents[i].json);
+        for (const struct namesake *n = map_find_str(by_name, json_member_text(reference, "name"));
+             n != NULL; n = n->next) {
+            if (is_named(n->doc, release, reference)) {
+                CLEANUP(json_decrefp) json_t *doc = repository_decoded(n->doc);
 
                 read_referenced(r, u, reference, doc);
             }
@@ -263,7 +284,9 @@ static void take_value_files(struct repository *r, const struct map *names)
 void repository_note_releases(struct repository *r)
 {
     CLEANUP(map_done) struct map value_files = {0};
+    CLEANUP(map_done) struct map by_name = {0};
 
+    index_by_name(&by_name, r);
     for (size_t i = 0; i < r->document_count; i++) {
         json_t *spec = json_object_get(r->documents[i].json, "spec");
         struct unrendered *u;
@@ -274,8 +297,8 @@ void repository_note_releases(struct repository *r)
             continue;
         u = add_object(r, r->documents[i].json, r->documents[i].file);
         unrendered_read(&r->unrendered, u, "spec", spec);
-        read_references(r, u, r->documents[i].json, json_object_get(spec, "valuesFrom"));
-        read_references(r, u, r->documents[i].json,
+        read_references(r, u, &by_name, r->documents[i].json, json_object_get(spec, "valuesFrom"));
+        read_references(r, u, &by_name, r->documents[i].json,
                         json_object_get(json_object_get(spec, "postBuild"), "substituteFrom"));
         find_value_files(&value_files, spec, false);
     }

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-enum { CHUNK_LEN = 2048, START_LEN = 4096 };
+enum { CHUNK_LEN = 2048, START_LEN = 4096, WORD_MAX = 64 };
 
 static void file_closep(FILE **file)
 {
@@ -60,6 +60,28 @@ bool unread_files_are_equal(const char *a, const char *b)
             return false;
     } while (len == CHUNK_LEN);
     return !ferror(a_file) && !ferror(b_file);
+}
+
+bool unread_file_may_contain(const char *path, const char *const *words, size_t count)
+{
+    CLEANUP(file_closep) FILE *file = open_regular(path);
+    char window[WORD_MAX + CHUNK_LEN + 1]; /* it begins with the end of the previous chunk */
+    size_t len;
+
+    if (file == NULL)
+        return true;
+    memset(window, ' ', WORD_MAX);
+    while ((len = fread(window + WORD_MAX, 1, CHUNK_LEN, file)) > 0) {
+        window[WORD_MAX + len] = '\0';
+        if (strlen(window) < WORD_MAX + len) /* such as UTF-16 */
+            return true;
+        for (size_t i = 0; i < count; i++) {
+            if (strstr(window, words[i]) != NULL)
+                return true;
+        }
+        memmove(window, window + len, WORD_MAX);
+    }
+    return ferror(file) != 0;
 }
 
 bool unread_file_is_too_large(const char *path)

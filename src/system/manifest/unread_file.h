@@ -3,12 +3,16 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stddef.h>
 
 /* Whether it is a regular file that does not begin like a binary one. */
 bool unread_file_is_text(const char *path);
 
 /* Compares the bytes, with little memory. False if one of the files cannot be read. */
 bool unread_files_are_equal(const char *a, const char *b);
+
+/* Searches with little memory. True if it cannot tell. A word has at most 64 bytes. */
+bool unread_file_may_contain(const char *path, const char *const *words, size_t count);
 
 bool unread_file_is_too_large(const char *path);
 
