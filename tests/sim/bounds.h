@@ -93,7 +93,8 @@
  *   N2-dropped      The last node stops while it is allowed;    Split, unclear. It may have seen
  *                   after SIGTERM, while another one is able.   itself not allowed. Its proxy is
  *                   By BGP the gap lasts ROUTE_SKEW_NS.         disturbed. Another node has just
- *                                                               stopped or resumed. After SIGTERM,
+ *                                                               stopped or resumed (by Layer 2,
+ *                                                               in OWNER_CHECK_NS). After SIGTERM,
  *                                                               or if it is kept out, as below.
  *                                                               Another one has just sent a
  *                                                               gratuitous frame.
@@ -205,6 +206,7 @@ enum { WRITES_MAX = 150 };
 #define REPEAT_NS SECONDS(60) /* the same, if gratuitous frames were lost */
 #define RETURN_NS SECONDS(1)  /* until a node whose link works again hears another */
 #define SILENCE_NS SECONDS(3) /* a node does not notice a shorter absence of its own */
+#define OWNER_CHECK_NS MS(40) /* a node that has resumed asks whether another one has its IPs */
 #define ROUTE_SKEW_NS MS(2)   /* the updates of two nodes take different times to the router */
 #define FAILOVER_NS MS(500)
 #define STEADY_ASK_NS SECONDS(1)  /* added to the bounds of N2 while a node is unnoticed */

@@ -411,6 +411,9 @@ static bool must_go_on(const struct look *l, int node)
         later_of(t->stopped_at, c->resumed_at) > l->now - VIEW_NS ||
         (l->record->is_local && (c->bad_proxies & bit) != 0))
         return false;
+    if (l->protocol == LAYER2 && c->resumed_at > l->now - OWNER_CHECK_NS &&
+        c->nodes[node].changed_at < c->resumed_at)
+        return false; /* another node answers probes, and delays its replies to clients */
     if (((c->held | c->starting) & bit) != 0 && ((c->unnoticed | c->leaving) & t->allowed) != 0 &&
         cluster_shape()->fast != FAST_OFF)
         return false; /* it is kept out, and does not wait long for the elected node */
