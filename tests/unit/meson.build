@@ -33,7 +33,7 @@ foreach file : ['announce/node', 'bfd/fake_bfd_socket', 'bgp/bgp_fsm_script', 'b
     'conntrack/conntrack_lab', 'relay/model_conntrack', 'relay/model_events', 'relay/model_speakers', 'relay/model_traffic',
     'relay/model_exceptions', 'relay/model_history',
     'peering/bgp_stage', 'peering/fake_ra_socket', 'probe/fake_hosts', 'membership/fake_kernel_probes',
-    'speaker/bench', 'speaker/owner_sim', 'speaker/router']
+    'speaker/bench', 'speaker/owner_sim', 'speaker/router', 'speaker/scene']
   path = folder_of[file.split('/')[0]] / file.split('/')[1] + '.c'
   whole += {file: declare_dependency(link_whole: static_library(file.underscorify(), path, dependencies: headers))}
 endforeach
@@ -64,6 +64,7 @@ speaker_bench = [whole['speaker/bench'], whole['kube/fake_server'], whole['l2/fa
   # Its event_base_dispatch takes precedence over that of a static libevent, too.
   declare_dependency(link_args: '-Wl,--allow-multiple-definition')]
 speaker_router = [whole['speaker/router'], fake_routers, rib_message]
+speaker_scene = [whole['speaker/scene'], speaker_bench, speaker_router, whole['kube/fake_writes']]
 relay_model = [whole['relay/model_conntrack'], whole['relay/model_events'], whole['relay/model_speakers'], whole['relay/model_traffic'],
   declare_dependency(link_args: '-Wl,--allow-multiple-definition'), relay, conntrack]
 
@@ -184,7 +185,7 @@ foreach name, entry : {
   'config/warnings': [config_world],
   'controller/controller_options': [controller],
   'controller/guarantees': [controller_world],
-  'controller/invariants': [controller_world, plan, 'ci'],
+  'controller/invariants': [controller_world, plan],
   'controller/cached_json': [controller],
   'controller/l2_reports': [controller_world],
   'controller/node_lists': [controller_world],
@@ -270,7 +271,7 @@ foreach name, entry : {
   'l2/arp_budget': [l2],
   'l2/arp_wire': [l2],
   'l2/l2_burst': [l2],
-  'l2/l2_guard': [whole['l2/fake_responders'], whole['net/fake_addr_filter'], fake_link, l2, 'ci'],
+  'l2/l2_guard': [whole['l2/fake_responders'], whole['net/fake_addr_filter'], fake_link, l2],
   'l2/exclude': [l2],
   'l2/ndp_responder': [l2],
   'l2/ndp': [l2],
@@ -385,13 +386,19 @@ foreach name, entry : {
   'speaker/owners': [owner_sim, sim_net, speaker, 'ci'],
   'speaker/pod_fate': [speaker],
   'speaker/pod_index': [speaker],
-  'speaker/speaker_feed': [speaker_bench, speaker_router, speaker, 'ci'],
+  'speaker/speaker_feed': [speaker_bench, speaker_router, speaker],
   'speaker/speaker_findings': [speaker_bench, speaker_router, whole['kube/fake_writes'], speaker],
   'speaker/response_memory': [whole['kube/fake_server'], whole['net/fake_clock'], whole['kube/fake_writes'], speaker],
   'speaker/report_pause': [speaker],
   'speaker/roll_call': [fake_kernel_probes, speaker],
   'speaker/service_table': [speaker],
   'speaker/service_record': [decide_fixture, speaker],
+  'speaker/speaker_config': [speaker_scene, speaker],
+  'speaker/speaker_conflicts': [speaker_scene, whole['probe/fake_hosts'], speaker],
+  'speaker/speaker_life': [speaker_scene, speaker,
+    declare_dependency(link_args: '-Wl,--wrap=announcer_set_departure,--wrap=health_new,--wrap=health_free,--wrap=health_require')],
+  'speaker/speaker_services': [speaker_scene, speaker],
+  'speaker/speaker_statuses': [speaker_scene, speaker],
   'speaker/speaker_nodes': [speaker_bench, speaker],
   'speaker/speaker_reports': [speaker_bench, speaker_router, speaker],
   'webhook/admission': [config_world, webhook],

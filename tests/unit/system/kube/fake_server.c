@@ -193,6 +193,20 @@ static struct kube_call *call_free(struct kube_call *c)
     return NULL;
 }
 
+void server_expire(void)
+{
+    static const char expired[] = "{\"type\":\"ERROR\",\"object\":{\"kind\":\"Status\","
+                                  "\"code\":410,\"reason\":\"Expired\"}}\n";
+
+    while (server.news_count > 0)
+        server_lose_last();
+    for (struct kube_call *c = server.calls, *next; c != NULL; c = next) {
+        next = c->next;
+        if (c->has_begun)
+            c->handlers->data(c->arg, expired, strlen(expired));
+    }
+}
+
 static void list(struct kube_call *c)
 {
     const struct kube_end end = {.text = ""};

@@ -41,5 +41,7 @@ json_t *server_object(const char *path); /* borrowed, not to be changed; NULL: n
 /* With `is_slow`: sends the oldest pending change to the watches; false if there is none. */
 bool server_tell(void);
 void server_lose_last(void); /* drops the watch event of the newest change */
+/* Drops the pending changes, and ends all watches with 410, so that their clients list again. */
+void server_expire(void);
 void server_answer(size_t request, int code, unsigned status, const char *body);
 void server_reset(void); /* forgets objects and requests */
