@@ -438,6 +438,42 @@ static void a_prefix_waits_for_the_lease_and_the_api_server(void **state)
     assert_true(scene_refuse(w, "steellb.io/prefix\":\"2001:db8:3", 500, 500) >= 3);
 }
 
+/* --- the first lists --- */
+
+/* The version 0 allows a cache that lacks the IPs which the previous controller has just assigned.
+ */
+static void the_first_list_of_services_does_not_come_from_a_cache(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", FOUR);
+    world_service(w, "a", "{}");
+    world_restart(w);
+    text_done(&fake_server.calls);
+    fake_server.has_no_watch_lists = true;
+    world_synced(w);
+    scene_run(w, 1000);
+    check_ips("a", "192.0.2.0");
+    assert_null(strstr(text_str(&fake_server.calls), "resourceVersion=0"));
+}
+
+static void a_new_list_shows_what_was_deleted_and_created_again(void **state)
+{
+    struct world *w = *state;
+
+    world_pool(w, "home", "\"192.0.2.0/31\"");
+    scene_service(w, "a", "{}", "{}");
+    scene_service(w, "b", "{}", "{}");
+    scene_service(w, "c", "{}", "{}");
+    world_delete(OBJ_SERVICE, "default", "a");
+    world_delete(OBJ_SERVICE, "default", "b");
+    world_service(w, "b", "{}");
+    server_expire();
+    scene_run(w, 3000);
+    assert_non_null(world_annotation("b", "metallb.io/ip-allocated-from-pool"));
+    assert_non_null(world_annotation("c", "metallb.io/ip-allocated-from-pool"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -464,6 +500,8 @@ int main(void)
         SCENE_TEST(a_pool_that_is_created_again_gets_the_current_prefix),
         SCENE_TEST(a_deleted_report_loses_its_vote),
         SCENE_TEST(a_prefix_waits_for_the_lease_and_the_api_server),
+        SCENE_TEST(the_first_list_of_services_does_not_come_from_a_cache),
+        SCENE_TEST(a_new_list_shows_what_was_deleted_and_created_again),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

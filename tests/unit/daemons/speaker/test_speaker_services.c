@@ -220,6 +220,59 @@ static void a_successor_gets_an_event_of_its_own(void)
     assert_int_equal(events_with(NOT_ANNOUNCED), 2);
 }
 
+/* --- the Events notSteered and notBalanced --- */
+
+/* The speaker runs without forwarding, which both features need. */
+static void put_steered(const char *name, const char *ip, const char *annotations, int port)
+{
+    CLEANUP(xfreep) char *meta = xasprintf("'annotations':{%s}", annotations);
+    CLEANUP(xfreep)
+    char *rest = xasprintf("'spec':{'type':'LoadBalancer','externalTrafficPolicy':'Local','ports':["
+                           "{'port':%d}]},'status':{'loadBalancer':{'ingress':[{'ip':'%s'}]}}",
+                           port, ip);
+
+    scene_put(OBJ_SERVICE, name, meta, rest);
+}
+
+#define SHARES "'metallb.io/allow-shared-ip':'k','steellb.io/share':'any-backends'"
+
+static void a_sharer_that_cannot_be_steered_gets_one_event(void)
+{
+    put_node("iris2", "\"node.kubernetes.io/exclude-from-external-load-balancers\":\"\"", NULL,
+             NULL);
+    put_slice("api", "api", "iris2", true);
+    put_steered("web", WEB_IP, SHARES, 80);
+    put_steered("api", WEB_IP, SHARES, 81);
+    speaker_pass(3000);
+    assert_int_equal(events_with("notSteered"), 0);
+    scene_delete(OBJ_SERVICE, "api");
+    speaker_pass(6000);
+    assert_int_equal(events_with("notSteered"), 0);
+    put_steered("api", WEB_IP, SHARES, 81);
+    speaker_pass(3000);
+    put_slice("web", "web", "iris1", true);
+    put_steered("web", WEB_IP, SHARES, 82); /* the groups are built again */
+    speaker_pass(3000);
+    assert_int_equal(events_with("api Warning notSteered"), 1);
+    speaker_pass(10000);
+    assert_int_equal(events_with("notSteered"), 1);
+}
+
+static void a_service_that_cannot_be_balanced_gets_one_event(void)
+{
+    put_steered("web", WEB_IP, "'steellb.io/balance':'pods'", 80);
+    speaker_pass(3000);
+    scene_delete(OBJ_SERVICE, "web");
+    put_steered("web", WEB_IP, "'steellb.io/balance':'pods'", 80);
+    speaker_pass(3000);
+    assert_int_equal(events_with("notBalanced"), 0);
+    put_slice("second", "web", "iris1", true);
+    speaker_pass(3000);
+    assert_int_equal(events_with("web Warning notBalanced"), 1);
+    speaker_pass(10000);
+    assert_int_equal(events_with("notBalanced"), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -239,6 +292,8 @@ int main(void)
         SCENE_TEST_WITH(a_short_outage_or_a_deletion_gets_no_event, by_both, ""),
         SCENE_TEST_WITH(each_service_gets_its_event_at_its_own_time, by_both, ""),
         SCENE_TEST_WITH(a_successor_gets_an_event_of_its_own, by_both, ""),
+        SCENE_TEST_WITH(a_sharer_that_cannot_be_steered_gets_one_event, by_both, ""),
+        SCENE_TEST_WITH(a_service_that_cannot_be_balanced_gets_one_event, by_both, ""),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -720,6 +720,8 @@ static void a_withdrawn_address_leaves_both_outboxes(void **state)
     declare(f, 1, "2001:db8::1"); /* its round makes the interface send all that waits */
     assert_int_equal(ndps[1]->rounds, 1);
     assert_int_equal(world.attempts, attempts + 1);
+    declare(f, 1, "198.18.0.1"); /* it does not wait for the next round of its earlier burst */
+    assert_int_equal(arps[1]->rounds, 2);
 }
 
 static void groups_follow_the_interfaces_of_an_address(void **state)

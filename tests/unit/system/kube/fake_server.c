@@ -227,11 +227,12 @@ static void list(struct kube_call *c)
     call_free(c);
 }
 
-static void refuse(struct kube_call *c)
+static void refuse(struct kube_call *c, unsigned code, const char *reason)
 {
-    static const char status[] =
-        "{\"kind\":\"Status\",\"code\":403,\"reason\":\"Forbidden\",\"message\":\"no\"}";
-    const struct kube_response answer = {.status = 403, .retry_after_ns = -1, .warning = ""};
+    CLEANUP(xfreep)
+    char *status = xasprintf(
+        "{\"kind\":\"Status\",\"code\":%u,\"reason\":\"%s\",\"message\":\"no\"}", code, reason);
+    const struct kube_response answer = {.status = code, .retry_after_ns = -1, .warning = ""};
     const struct kube_end end = {.text = ""};
 
     c->handlers->head(c->arg, &answer);
@@ -250,7 +251,11 @@ static void begin(struct kube_call *c)
     c->since = server.last_change;
     fake_server.busy++;
     if (str_eq(c->collection, fake_server.forbidden)) {
-        refuse(c);
+        refuse(c, 403, "Forbidden");
+        return;
+    }
+    if (c->wants_objects && fake_server.has_no_watch_lists) {
+        refuse(c, 422, "Invalid");
         return;
     }
     c->handlers->head(c->arg, &answer);
@@ -274,6 +279,7 @@ struct kube_call *kube_call_start(struct kube_client *c, const struct kube_reque
     struct kube_call *call = xcalloc(1, sizeof(*call));
 
     (void)c;
+    text_printf(&fake_server.calls, "%s\n", request->path);
     call->is_watch = strstr(request->path, "watch=1") != NULL;
     call->wants_objects = strstr(request->path, "sendInitialEvents") != NULL;
     call->collection = xstrndup(request->path, strcspn(request->path, "?"));
@@ -508,5 +514,6 @@ void server_reset(void)
         free(fake_server.requests[i].line);
     free(fake_server.requests);
     text_done(&fake_server.events);
+    text_done(&fake_server.calls);
     fake_server = (struct fake_server){0};
 }

@@ -25,6 +25,8 @@ struct fake_server {
     const char *late;        /* the watch of this collection sends nothing; NULL: none */
     const char *forbidden;   /* the collection that may not be read; NULL: none */
     bool is_slow;            /* watch events wait for server_tell */
+    bool has_no_watch_lists; /* as before Kubernetes 1.32 */
+    struct text calls;       /* the paths of all lists and watches, one a line */
     struct text events;      /* "web Normal nodeAssigned: why", one a line, with repetitions */
     const char *pods;        /* the items of lists of Pods; NULL: none */
     unsigned busy;           /* counts the server's actions */
