@@ -2,6 +2,7 @@
 /* A whole controller while it gains and loses its Lease, and when it ends. */
 #include "controller/controller.h"
 
+#include "controller/node_lists.h"
 #include "kube/kube_lease.h"
 #include "scene.h"
 
@@ -17,6 +18,7 @@ static struct {
     void (*test)(struct world *w);
     struct kube_lease_options lease;
     bool is_released;
+    unsigned node_lists; /* how often they were started */
 } life;
 
 int __wrap_event_base_dispatch(struct event_base *base);
@@ -49,6 +51,20 @@ struct kube_lease *__wrap_kube_lease_free(struct kube_lease *l)
 {
     (void)l;
     return NULL;
+}
+
+/* These two replace controller/node_lists.c, whose paged list the simulated server lacks. */
+struct node_lists *node_lists_new(struct event_base *base, struct kube_client *client,
+                                  struct store *store, node_lists_fn changed, void *arg)
+{
+    (void)base, (void)client, (void)store, (void)changed, (void)arg;
+    life.node_lists++;
+    return NULL;
+}
+
+struct node_lists *node_lists_free(struct node_lists *l)
+{
+    return l;
 }
 
 /* Returns the exit status. The client is simulated, but it still needs the address of a server. */
@@ -110,6 +126,7 @@ static void loses_and_regains(struct world *w)
     set_lease(KUBE_LEASE_HELD);
     scene_run(w, 200);
     check_ips("b", "192.0.2.1");
+    assert_int_equal(life.node_lists, 1);
 }
 
 static void it_writes_only_while_it_holds_the_lease(void **state)
