@@ -403,6 +403,7 @@ foreach name, entry : {
   'speaker/speaker_metrics': [speaker_scene, speaker, declare_dependency(link_args: '-Wl,--wrap=metrics_server_new')],
   'speaker/speaker_life': [speaker_scene, speaker,
     declare_dependency(link_args: '-Wl,--wrap=announcer_set_departure,--wrap=health_new,--wrap=health_free,--wrap=health_require')],
+  'speaker/speaker_rules': [speaker_scene, speaker, declare_dependency(link_args: '-Wl,--wrap=rules_process_start')],
   'speaker/speaker_services': [speaker_scene, speaker],
   'speaker/speaker_statuses': [speaker_scene, speaker],
   'speaker/speaker_nodes': [speaker_bench, speaker],

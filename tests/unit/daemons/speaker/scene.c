@@ -5,8 +5,11 @@
 #include "base/mem.h"
 #include "kube/kube_api.h"
 
+#include <netinet/in.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 void scene_play(void **state)
 {
@@ -76,6 +79,25 @@ void scene_use_bgp(void)
     put_advertisement("bgpadvertisements", "routes", "{}");
     put_peer("tor", "198.18.0.2");
     scene_delete(OBJ_L2_ADVERTISEMENT, "all");
+}
+
+static unsigned free_port(void)
+{
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    socklen_t len = sizeof(at);
+
+    assert_int_equal(bind(fd, (const struct sockaddr *)&at, len), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&at, &len), 0);
+    close(fd);
+    return ntohs(at.sin_port);
+}
+
+char *scene_gossip_flags(const char *more)
+{
+    return xasprintf(
+        "--ml-bindaddr=127.0.0.1 --ml-bindport=%u --ml-labels=app=x --fast-detect=off %s",
+        free_port(), more);
 }
 
 static bool serve_reports(void)

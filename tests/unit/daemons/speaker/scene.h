@@ -43,6 +43,9 @@ void scene_announce(const char *name, const char *ip);
 /* Replaces the L2Advertisement with a BGPAdvertisement and the peer "tor". */
 void scene_use_bgp(void);
 
+/* The flags that turn the gossip on, and `more`. The caller frees them. */
+char *scene_gossip_flags(const char *more);
+
 /* Makes the server store the speaker's ConfigurationState, for scene_reports. Call it before the
  * speaker starts. */
 void scene_keep_reports(void);

@@ -5,10 +5,6 @@
 #include "membership/membership.h"
 #include "scene.h"
 
-#include <netinet/in.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
 #define POD(ip, node) "{\"spec\":{\"nodeName\":\"" node "\"},\"status\":{\"podIP\":\"" ip "\"}}"
 #define PODS POD("127.0.0.1", "iris1") "," POD("127.0.0.2", "iris2")
 
@@ -29,18 +25,6 @@ static void with_two_speakers(void)
     put_node("iris2", NULL, NULL, NULL);
     fake_server.pods = PODS;
     peers = answered = 0;
-}
-
-static unsigned free_port(void)
-{
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    socklen_t len = sizeof(at);
-
-    assert_int_equal(bind(fd, (const struct sockaddr *)&at, len), 0);
-    assert_int_equal(getsockname(fd, (struct sockaddr *)&at, &len), 0);
-    close(fd);
-    return ntohs(at.sin_port);
 }
 
 /* Waits for the next list. The result is false if there is none in that time. */
@@ -118,10 +102,7 @@ static void the_pods_are_listed_every_few_minutes(void)
 
 int main(void)
 {
-    CLEANUP(xfreep)
-    char *flags =
-        xasprintf("--ml-bindaddr=127.0.0.1 --ml-bindport=%u --ml-labels=app=x --fast-detect=off",
-                  free_port());
+    CLEANUP(xfreep) char *flags = scene_gossip_flags("");
     const struct CMUnitTest tests[] = {
         SCENE_TEST_WITH(a_node_that_is_created_again_brings_its_speaker_back, with_two_speakers,
                         flags),
