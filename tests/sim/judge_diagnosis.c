@@ -212,14 +212,15 @@ static bool has_replacement_just_started(void)
 }
 
 /* A speaker reports its routes at once, but may wait 500 ms for the router's OPEN. */
-static bool awaits_first_session(const struct answers *a, int service)
+static bool awaits_first_session(const struct answers *a, int service, enum ip_family family)
 {
     if (!str_eq(json_text_at(summary_of(a, service), "state"), "untested"))
         return false;
     for (int n = 0; n < cluster_shape()->nodes; n++) {
         const struct process *p = cluster_process(n);
 
-        if (p != NULL && !router_has_session(n) && clock_now() < p->started + FIRST_OPEN_NS)
+        if (p != NULL && !router_has_session_over(n, family) &&
+            clock_now() < p->started + FIRST_OPEN_NS)
             return true;
     }
     return false;
@@ -241,7 +242,7 @@ static void check_outage(const struct answers *a, int service)
         return;
     if (has_replacement_just_started() && has_note(a, service, "is being replaced"))
         return;
-    if (o.ip.family != IP_NONE && awaits_first_session(a, service))
+    if (o.ip.family != IP_NONE && awaits_first_session(a, service, o.ip.family))
         return;
     if (was_remote(service) && has_note(a, service, "subnet"))
         return;
