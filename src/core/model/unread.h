@@ -29,20 +29,23 @@ struct unread_source {
     const char *file;   /* as the user reaches it */
     const char *name;   /* of the file below the repository, which is the same in both versions */
     const char *kind;   /* for a patch, that of its target; "" if there is none */
-    const char *object; /* such as "HelmRelease media/jellyfin"; "" if there is none */
+    const char *object; /* such as "HelmRelease media/jellyfin"; `kind` if it has no metadata */
     unsigned line;      /* the first one */
     unsigned next_line; /* the first line of a later document in the file; 0 if none is known */
     bool is_patch;
-    bool is_config;    /* it is load balancer configuration that `plan` cannot evaluate */
+    /* It is load balancer configuration that `plan` cannot evaluate, such as a template. */
+    bool every_change_counts;
     bool is_evaluated; /* `plan` evaluates this object, so only a few of its values are unread */
-    bool is_left_out;  /* the kustomization.yaml beside it does not have it in its resources */
+    /* The kustomization.yaml beside it does not have it in its resources, so it may not be
+     * deployed. manifest/repository_overrides.c sets this after all files were read. */
+    bool is_left_out;
 };
 
 /* What gives the same text at the same path another meaning. */
 struct unread_context {
     /* A digest of the value's indexes in the lists and texts whose order matters. */
     uint64_t position;
-    /* A digest of the target of the patch that has the value, and of that patch's place among the
+    /* A digest of the target of the patch that has the value, and of that patch's rank among the
      * others. It is 0 unless the patch may change a Service or the configuration. */
     uint64_t patch;
     /* The number of sections around the value that have `enabled: false`. */
@@ -60,7 +63,8 @@ struct unread_value {
     unsigned line;    /* the value is in this line or a later one */
     struct unread_context context;
     bool is_in_patch;
-    bool is_config;          /* it is a part of the configuration, or of a patch for our objects */
+    /* It is a part of such a source, or of a patch for a Service or for the configuration. */
+    bool every_change_counts;
     bool is_gateway_request; /* an IP in a Gateway's spec.addresses, which `plan` also compares */
 };
 

@@ -33,7 +33,7 @@ struct unrendered {
 
 struct unrendered_list {
     struct arena *arena;  /* of all strings; NULL while the list is empty */
-    const char *lb_class; /* --lb-class, set before anything is read; NULL: none */
+    const char *lb_class; /* --lb-class, set before anything is read; "": none */
     struct unrendered *items;
     size_t count, cap;
     struct unread_list unread;

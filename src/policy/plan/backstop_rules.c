@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Most rules search for a word in the "line" of a value, which is "PATH: TEXT", such as
+ * Most rules search for a word in the "phrase" of a value, which is "PATH: TEXT", such as
  * "/spec/values/service/type: ClusterIP". A word that ends with ":" is therefore the last key of
  * the path, and one that ends with "/" has further keys below it.
  */
@@ -88,48 +88,51 @@ struct backstop_rules backstop_rules_of(const struct plan *old, const struct pla
 void backstop_rules_done(struct backstop_rules *rules)
 {
     variables_done(&rules->variables);
-    text_done(&rules->line);
+    text_done(&rules->phrase);
 }
 
 /* The result is valid until the next call. */
-static const char *line_of(struct backstop_rules *rules, const struct unread_value *v)
+static const char *phrase_of(struct backstop_rules *rules, const struct unread_value *v)
 {
-    rules->line.len = 0;
-    text_add(&rules->line, v->path);
-    text_add(&rules->line, ": ");
-    text_add(&rules->line, v->text);
-    return text_str(&rules->line);
+    rules->phrase.len = 0;
+    text_add(&rules->phrase, v->path);
+    text_add(&rules->phrase, ": ");
+    text_add(&rules->phrase, v->text);
+    return text_str(&rules->phrase);
 }
 
 /* --- words --- */
 
 /* Before a capital letter, the word is only the start of a name, as in LoadBalancerProvider. */
-static bool has_word(const char *line, const char *word)
+static bool has_word(const char *phrase, const char *word)
 {
-    for (const char *at = strstr(line, word); at != NULL; at = strstr(at + 1, word)) {
+    for (const char *at = strstr(phrase, word); at != NULL; at = strstr(at + 1, word)) {
         if (!isupper((unsigned char)at[strlen(word)]))
             return true;
     }
     return false;
 }
 
-static bool has_any_word(const char *line, const char *kind, const struct word *words, size_t count)
+static bool has_any_word(const char *phrase, const char *kind, const struct word *words,
+                         size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        if ((words[i].kind == NULL || str_eq(words[i].kind, kind)) && has_word(line, words[i].text))
+        if ((words[i].kind == NULL || str_eq(words[i].kind, kind)) &&
+            has_word(phrase, words[i].text))
             return true;
     }
     return false;
 }
 
-static bool is_request_or_config(const struct unread_value *v, const char *line)
+static bool is_request_or_config(const struct unread_value *v, const char *phrase)
 {
-    return v->is_config || has_any_word(line, v->kind, request_words, ARRAY_SIZE(request_words));
+    return v->every_change_counts ||
+           has_any_word(phrase, v->kind, request_words, ARRAY_SIZE(request_words));
 }
 
-static bool has_everyday_word(const struct unread_value *v, const char *line)
+static bool has_everyday_word(const struct unread_value *v, const char *phrase)
 {
-    return has_any_word(line, v->kind, everyday_words, ARRAY_SIZE(everyday_words));
+    return has_any_word(phrase, v->kind, everyday_words, ARRAY_SIZE(everyday_words));
 }
 
 /* --- IPs --- */
@@ -162,9 +165,10 @@ static bool is_followed_by_a_path(const char *after_ip)
 }
 
 /* Tries each longest run of the characters. */
-static bool has_pool_ip_of(const struct backstop_rules *rules, const char *line, const char *chars)
+static bool has_pool_ip_of(const struct backstop_rules *rules, const char *phrase,
+                           const char *chars)
 {
-    for (const char *at = strpbrk(line, chars); at != NULL; at = strpbrk(at, chars)) {
+    for (const char *at = strpbrk(phrase, chars); at != NULL; at = strpbrk(at, chars)) {
         const size_t len = strspn(at, chars);
 
         if (is_pool_ip(rules, at, len) && !is_followed_by_a_path(at + len))
@@ -176,26 +180,26 @@ static bool has_pool_ip_of(const struct backstop_rules *rules, const char *line,
 
 /* A chart can request an IP under any key, such as `vip: 192.0.2.1`. The families are searched
  * separately, because a colon can also precede a port. */
-static bool has_pool_ip(const struct backstop_rules *rules, const char *line)
+static bool has_pool_ip(const struct backstop_rules *rules, const char *phrase)
 {
-    return (has_pool_ip_of(rules, line, "0123456789.") ||
-            has_pool_ip_of(rules, line, "0123456789abcdefABCDEF:")) &&
-           !has_any_word(line, "", dns_words, ARRAY_SIZE(dns_words));
+    return (has_pool_ip_of(rules, phrase, "0123456789.") ||
+            has_pool_ip_of(rules, phrase, "0123456789abcdefABCDEF:")) &&
+           !has_any_word(phrase, "", dns_words, ARRAY_SIZE(dns_words));
 }
 
 /* --- verdicts --- */
 
 void backstop_learn_variables(struct backstop_rules *rules, const struct unread_value *v)
 {
-    const char *line;
+    const char *phrase;
 
     if (!variables_may_be_in(v->text))
         return;
-    line = line_of(rules, v);
-    if (is_request_or_config(v, line)) {
+    phrase = phrase_of(rules, v);
+    if (is_request_or_config(v, phrase)) {
         variables_add_substituted(&rules->variables, v);
         variables_add_templated(&rules->variables, v);
-    } else if (has_everyday_word(v, line)) {
+    } else if (has_everyday_word(v, phrase)) {
         /* This follows `path: ./${SITE}`. It does not follow `path: "{{ path }}"`, because the
          * parameters of generators have names that many unrelated keys share. */
         variables_add_substituted(&rules->variables, v);
@@ -204,16 +208,16 @@ void backstop_learn_variables(struct backstop_rules *rules, const struct unread_
 
 enum relevance backstop_relevance(struct backstop_rules *rules, const struct unread_value *v)
 {
-    const char *line = line_of(rules, v);
+    const char *phrase = phrase_of(rules, v);
 
-    /* plan_unrendered.c knows what such a request does to a new Gateway, but not which IP an
-     * existing one has had without it. */
+    /* plan_unrendered.c checks the IP in `addresses: [{value: 192.0.2.1}]`, which is enough for a
+     * new Gateway. An existing one may have had another IP before it got this request. */
     if (v->is_gateway_request)
         return RELEVANT_IF_EXISTING;
-    if (is_request_or_config(v, line) || has_pool_ip(rules, line) ||
+    if (is_request_or_config(v, phrase) || has_pool_ip(rules, phrase) ||
         variables_are_set_by(&rules->variables, v))
         return RELEVANT;
-    if (has_everyday_word(v, line)) /* even a new patch changes an existing object */
+    if (has_everyday_word(v, phrase)) /* even a new patch changes an existing object */
         return v->is_in_patch ? RELEVANT : RELEVANT_IF_EXISTING;
     return IRRELEVANT;
 }
@@ -228,11 +232,11 @@ static bool sets_a_class(const struct unread_value *v)
 
 bool backstop_shows_skipped_service(struct backstop_rules *rules, const struct unread_value *v)
 {
-    if (v->is_config)
+    if (v->every_change_counts) /* a patch or a template of the configuration is no Service */
         return false;
     /* Without --lb-class, `plan` skips a Service with a class, but the class may be ours. */
     if (str_empty(rules->new->lb_class) && sets_a_class(v))
         return true;
     /* A Service has unread values if it has a placeholder, or another class than --lb-class. */
-    return str_eq(v->kind, "Service") && has_pool_ip(rules, line_of(rules, v));
+    return str_eq(v->kind, "Service") && has_pool_ip(rules, phrase_of(rules, v));
 }

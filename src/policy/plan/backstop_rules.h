@@ -10,7 +10,7 @@ struct backstop_rules {
     const struct plan *old, *new;
     bool has_unknown_pool; /* a pool has a placeholder, so it may contain any IP */
     struct variables variables;
-    struct text line; /* room for "PATH: TEXT" of one value */
+    struct text phrase; /* room for "PATH: TEXT" of one value */
 };
 
 enum relevance {

@@ -15,7 +15,8 @@ void variables_done(struct variables *all)
 
 /* --- uses --- */
 
-/* Adds the name at the start of the text. */
+/* Adds the name at the start of the text. It ends as in ${A}, ${A:=b}, ${A-b}, {{ A | b }} or
+ * (.Values.A). */
 static void add_name(struct variables *all, const char *text)
 {
     char name[NAME_MAX_LEN], *kept;
@@ -84,7 +85,9 @@ static bool starts_with_name(const struct variables *all, const char *path)
     return false;
 }
 
-/* Nearly every manifest has the key `namespace`. Only a values file sets .Values.namespace. */
+/* Nearly every manifest has the key `namespace`. Only the values of a chart set
+ * .Values.namespace, and they have paths such as values.yaml, web-values.yaml or values/web.yaml.
+ */
 static bool is_namespace_of_an_object(const struct unread_value *v)
 {
     return str_eq(strrchr(v->path, '/'), "/namespace") && strstr(v->source->name, "values") == NULL;

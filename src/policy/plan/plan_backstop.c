@@ -151,7 +151,7 @@ static const char *changed_value_text(const struct visit *at, const struct unrea
 {
     struct arena *a = at->check->diff->arena;
 
-    if (v->is_config && v->is_in_patch && *v->source->object != '\0')
+    if (v->every_change_counts && v->is_in_patch && *v->source->object != '\0')
         return arena_printf(
             a,
             "%s patches a Service or the load balancer configuration, and such a patch was added, changed or removed (%s). " RENDER_ADVICE,
@@ -193,7 +193,7 @@ static void find_twins(struct version *new, struct version *old)
     }
 }
 
-/* --- step 2: what all sources, even unchanged ones, say about the others --- */
+/* --- step 2: all sources, even unchanged ones, can use a variable or show a skipped Service --- */
 
 static void survey_value(void *arg, const struct unread_value *v)
 {
@@ -257,7 +257,8 @@ static bool exists_in_both(const struct check *c, const struct item *item)
 /*
  * Values with the same identity are interchangeable. The identity includes the place, so that two
  * releases cannot swap their IPs unnoticed. If only one version has that place, the file may have
- * been renamed, and the object stands in for it.
+ * been renamed, and the object stands in for it. It also includes the context, so that all values
+ * of a release change when a kustomization.yaml stops listing it.
  */
 static uint64_t identity_of(const struct visit *at, const struct unread_value *v)
 {

@@ -1,11 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The backstop is the last check of a change. It objects if the change touches text that `plan` has
- * not evaluated, and that text may affect an IP.
+ * The backstop is the last check of a change. It objects in three cases:
+ *
+ * - The change touches text that `plan` has not evaluated, and that text may affect an IP.
+ * - The change touches text that is too large to compare.
+ * - It edits the configuration while a Service is missing from the plan.
+ *
+ * The work is divided among these files:
  *
  * - model/unread.h defines the sources of such text, and their values.
  * - manifest/repository_backstop.c lists the sources, and manifest/unread_values.c their values.
- * - backstop_rules.c decides whether a value may affect an IP.
+ * - backstop_rules.c decides whether a value may affect an IP, with backstop_variables.c.
  * - plan_backstop.c finds out which of those values were added or removed.
  */
 #pragma once

@@ -14,7 +14,7 @@
 static bool are_equal(const struct unread_source *a, const struct unread_source *b)
 {
     if (a->form != b->form || !str_eq(a->kind, b->kind) || a->is_patch != b->is_patch ||
-        a->is_config != b->is_config || a->is_evaluated != b->is_evaluated ||
+        a->every_change_counts != b->every_change_counts || a->is_evaluated != b->is_evaluated ||
         a->is_left_out != b->is_left_out)
         return false;
     return a->form == UNREAD_DOCUMENT ? json_equal(a->document, b->document)
@@ -61,7 +61,7 @@ static void add_source(struct repository *r, struct unread_source s)
 
 /* --- files --- */
 
-/* Manuals mention IPs and the word LoadBalancer all the time, and nothing deploys them. */
+/* Manuals mention IPs and the word LoadBalancer all the time, and are hardly ever deployed. */
 static bool is_documentation(const char *path)
 {
     static const char *const endings[] = {".md",   ".mdx", ".txt",    ".rst",       ".adoc",
@@ -85,7 +85,7 @@ void repository_keep_unread_config_file(struct repository *r, const char *path)
 {
     struct unread_source s = source_of(r, UNREAD_TEXT_FILE, path, NULL);
 
-    s.is_config = true;
+    s.every_change_counts = true;
     add_source(r, s);
 }
 
@@ -164,7 +164,7 @@ static bool has_unread_values(const struct unread_source *s)
     return !unread_each_value(s, note_value, &has_values) || has_values;
 }
 
-static void keep_document(struct repository *r, struct document d, bool is_config)
+static void keep_document(struct repository *r, struct document d, bool every_change_counts)
 {
     struct unread_source s = source_of(r, UNREAD_DOCUMENT, d.file, d.json);
     /* The patch files of a kustomization.yaml are read, and become sources, as patches. */
@@ -173,7 +173,7 @@ static void keep_document(struct repository *r, struct document d, bool is_confi
 
     s.document = d.json;
     s.line = d.line;
-    s.is_config = is_config;
+    s.every_change_counts = every_change_counts;
     s.is_evaluated = is_evaluated(r, s.kind, d.json);
     /* Most evaluated objects have no unread value, and an export of a cluster has thousands. */
     if (!s.is_evaluated || has_unread_values(&s))
@@ -195,8 +195,8 @@ static bool cannot_affect_an_ip(const struct repository *r, const json_t *doc)
 
 void repository_keep_unread(struct repository *r, struct document d)
 {
-    /* The configuration can have options with placeholders. These also count in a comparison with
-     * a cluster. */
+    /* The configuration is evaluated, except for an option such as `steellb.io/gateway: ${ROUTER}`.
+     * That also counts in a comparison with a cluster. */
     if (manifest_is_config(d.json))
         keep_document(r, d, false);
     else if (!r->compares || cannot_affect_an_ip(r, d.json))

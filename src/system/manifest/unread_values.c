@@ -27,13 +27,13 @@ struct walk {
     bool is_complete;
 };
 
-/* A place in the source. It is passed by value, so a change applies to everything below it. */
+/* A point in the source. It is passed by value, so a change applies to everything below it. */
 struct cursor {
     struct walk *walk;
     struct unread_value value; /* all but its path and text */
     size_t path_len;
-    unsigned embedded; /* the levels of YAML in a string above this place */
-    bool is_evaluated; /* `plan` handles the values here in another way */
+    unsigned embedded; /* the levels of YAML in a string above this point */
+    bool is_ignored;   /* `plan` evaluates the values here, or they cannot affect an IP */
     bool starts_patch; /* the value here is a whole patch, as a string or already parsed */
     const json_t *patch_target;
 };
@@ -108,7 +108,7 @@ static void walk_line(struct cursor at, char *line)
     at.value.path = path_of(&at);
     at.value.text = trim(line);
     /* In a template of the configuration, even a key without a value shapes the result. */
-    if (at.value.is_config || !is_empty_value(at.value.text))
+    if (at.value.every_change_counts || !is_empty_value(at.value.text))
         at.walk->fn(at.walk->arg, &at.value);
 }
 
@@ -123,12 +123,12 @@ static void walk_lines(struct cursor at, const char *text)
         struct cursor here = at;
 
         line = trim(line);
-        if (*line == '\0' || starts_with(line, "//"))
+        if (*line == '\0' || starts_with(line, "//")) /* a comment of Jsonnet, CUE or Terraform */
             continue;
         if (is_whole_file)
             here.value.line += offset;
         /* The lines of a template have no structure but their order. */
-        if (at.value.is_config)
+        if (at.value.every_change_counts)
             append_position(&here, index++);
         walk_line(here, line);
     }
@@ -194,20 +194,20 @@ static bool is_patch_list_key(const char *key)
 }
 
 /* SteelLB does not apply these patches. If one may change our objects, then all of it counts as
- * configuration. So do its target, and its place among such patches, because the last one wins. */
+ * configuration. So do its target, and its rank among such patches, because the last one wins. */
 static void enter_patch(struct cursor *at, const json_t *patch)
 {
     const json_t *target = at->patch_target;
 
     at->value.kind = json_member_text(target != NULL ? target : patch, "kind");
-    at->is_evaluated |= patch_is_for_workload(target); /* a Deployment has no IP */
-    at->starts_patch = json_is_string(patch);          /* it is entered again when it is parsed */
-    if (!at->value.is_config && patch_concerns_us(target, patch)) {
+    at->is_ignored |= patch_is_for_workload(target); /* a Deployment has no IP */
+    at->starts_patch = json_is_string(patch);        /* it is entered again when it is parsed */
+    if (!at->value.every_change_counts && patch_concerns_us(target, patch)) {
         CLEANUP(xfreep) char *text = json_dumps(target, JSON_SORT_KEYS);
-        const uint64_t place = hash_u64(HASH_START, at->walk->patches_seen++);
+        const uint64_t rank = hash_u64(HASH_START, at->walk->patches_seen++);
 
-        at->value.is_config = true;
-        at->value.context.patch = hash_text(place, text != NULL ? text : "");
+        at->value.every_change_counts = true;
+        at->value.context.patch = hash_text(rank, text != NULL ? text : "");
     }
 }
 
@@ -256,11 +256,12 @@ static void walk_member(struct cursor at, const json_t *mapping, const char *key
     at.starts_patch = is_patch_key(key);
     at.patch_target = json_object_get(mapping, "target");
     at.value.is_in_patch |= is_patch_key(key) || is_patch_list_key(key);
-    at.value.is_config |= is_option_with_placeholder(key, json) || edits_another_patch(key, json);
-    at.is_evaluated |= is_chart_config(&at, key);
+    at.value.every_change_counts |=
+        is_option_with_placeholder(key, json) || edits_another_patch(key, json);
+    at.is_ignored |= is_chart_config(&at, key);
     if (is_gateway_addresses(&at, key, json)) {
         at.value.is_gateway_request = str_eq(path_of(&at), "/spec");
-        at.is_evaluated |= !at.value.is_gateway_request; /* the status only repeats the IP */
+        at.is_ignored |= !at.value.is_gateway_request; /* the status only repeats the IP */
     }
     walk_json(at, *key == '/' ? key + 1 : key, json);
 }
@@ -278,7 +279,7 @@ static void walk_mapping(struct cursor at, json_t *mapping)
 static void walk_list(struct cursor at, const char *key, const json_t *list)
 {
     /* Most lists can be sorted without harm. In substituteFrom, the last of two variables wins. */
-    const bool is_ordered = at.value.is_config || str_eq(key, "substituteFrom");
+    const bool is_ordered = at.value.every_change_counts || str_eq(key, "substituteFrom");
     /* The name of an Argo CD source is only a label, and the rules look for "/sources/path". */
     const bool has_names = !str_eq(key, "sources");
 
@@ -297,7 +298,7 @@ static void walk_scalar(struct cursor at, const char *key, const json_t *scalar)
 {
     /* The class of a Service decides whether `plan` evaluates it at all. */
     const bool is_unread =
-        !at.is_evaluated || at.value.is_config || str_eq(key, "loadBalancerClass");
+        !at.is_ignored || at.value.every_change_counts || str_eq(key, "loadBalancerClass");
     CLEANUP(xfreep) char *printed = NULL;
 
     if (!is_unread || json_is_null(scalar))
@@ -381,8 +382,8 @@ bool unread_each_value(const struct unread_source *s, unread_value_fn fn, void *
                   .line = s->line,
                   .context.position = HASH_START,
                   .is_in_patch = s->is_patch,
-                  .is_config = s->is_config},
-        .is_evaluated = s->is_evaluated,
+                  .every_change_counts = s->every_change_counts},
+        .is_ignored = s->is_evaluated,
     };
 
     if (s->form != UNREAD_DOCUMENT && unread_file_is_too_large(s->file))

@@ -4,8 +4,8 @@
 
 #include "model/unread.h"
 
-/* Calls `fn` for each value that is not empty. Returns false if it has left out values because of a
- * limit. */
+/* Calls `fn` for each value. It omits empty ones, unless every change of them counts. Returns false
+ * if it has left out values because of a limit. */
 bool unread_each_value(const struct unread_source *s, unread_value_fn fn, void *arg);
 
 /* Whether the document is plain data, such as the values of a chart, and not an object. */
