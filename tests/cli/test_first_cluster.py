@@ -84,9 +84,15 @@ def test_a_node_pool_needs_no_advertisement(empty):
 
 
 @pytest.mark.parametrize(("cidr", "count"), [(VIP + "/28", 0), ("198.51.100.0/24", 1)])
-def test_calico_advertises_the_pool(empty, cidr, count):
+@pytest.mark.parametrize("version", ["crd.projectcalico.org/v1", "projectcalico.org/v3"])
+def test_calico_advertises_the_pool(empty, monkeypatch, version, cidr, count):
+    def only_that_version(request, get=empty.api.RequestHandlerClass.do_GET):
+        if "calico" in request.path and not request.path.startswith(f"/apis/{version}/"):
+            return request.refuse(404, "NotFound")
+        return get(request)
+    monkeypatch.setattr(empty.api.RequestHandlerClass, "do_GET", only_that_version)
     remove(empty, "l2advertisements")
-    empty.api.put("bgpconfigurations", {"apiVersion": "crd.projectcalico.org/v1", "kind": "BGPConfiguration",
+    empty.api.put("bgpconfigurations", {"apiVersion": version, "kind": "BGPConfiguration",
                                         "metadata": {"name": "default"}, "spec": {"serviceLoadBalancerIPs": [{"cidr": cidr}]}})
     assert len(notes(empty)) == count
 

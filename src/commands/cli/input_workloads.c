@@ -127,8 +127,10 @@ static void want_for_pools(struct workload_reading *r, const struct plan *p)
     for (size_t i = 0; p->cfg != NULL && i < p->cfg->pool_count; i++) {
         const struct pool *pool = &p->cfg->pools[i];
 
-        if (pool->l2_count + pool->bgp_count == 0 && pool->from_nodes == NULL)
+        if (pool->l2_count + pool->bgp_count == 0 && pool->from_nodes == NULL) {
             want(r, LIST_CALICO_BGP, NULL);
+            want(r, LIST_CALICO_V3_BGP, NULL);
+        }
     }
 }
 

@@ -105,10 +105,8 @@ static bool overlaps(const struct pool *pool, const char *cidr)
     return false;
 }
 
-static bool is_left_to_calico(const struct plan *p, const struct pool *pool, struct arena *a)
+static bool is_left_to_calico(const struct pool *pool, const json_t *all)
 {
-    const json_t *all = workloads_list(p, LIST_CALICO_BGP, NULL, a);
-
     for (size_t i = 0; i < json_array_size(all); i++) {
         const json_t *ranges = workload_at(json_array_get(all, i), "spec.serviceLoadBalancerIPs");
 
@@ -122,7 +120,9 @@ static bool is_left_to_calico(const struct plan *p, const struct pool *pool, str
 
 static bool is_unadvertised(const struct plan *p, const struct pool *pool, struct arena *a)
 {
-    return pool->l2_count + pool->bgp_count == 0 && !is_left_to_calico(p, pool, a);
+    return pool->l2_count + pool->bgp_count == 0 &&
+           !is_left_to_calico(pool, workloads_list(p, LIST_CALICO_BGP, NULL, a)) &&
+           !is_left_to_calico(pool, workloads_list(p, LIST_CALICO_V3_BGP, NULL, a));
 }
 
 /* Without speakers, the installation only assigns IPs. */

@@ -39,6 +39,8 @@ const char *workloads_path(enum workload_list list, const struct object *service
         return "/apis/metallb.io/v1beta1/bgpadvertisements";
     case LIST_CALICO_BGP:
         return "/apis/crd.projectcalico.org/v1/bgpconfigurations";
+    case LIST_CALICO_V3_BGP:
+        return "/apis/projectcalico.org/v3/bgpconfigurations";
     case LIST_DEPLOYMENTS:
         return arena_printf(a, "/apis/apps/v1/namespaces/%s/deployments", service->meta.namespace);
     case LIST_STATEFUL_SETS:

@@ -16,7 +16,8 @@ enum workload_list {
     LIST_CONFLICTS,         /* the StatusConflict Events of all Services */
     LIST_L2_ADVERTISEMENTS, /* of all namespaces */
     LIST_BGP_ADVERTISEMENTS,
-    LIST_CALICO_BGP, /* Calico's BGPConfigurations, which may advertise a pool */
+    LIST_CALICO_BGP,    /* Calico's BGPConfigurations, which may advertise a pool */
+    LIST_CALICO_V3_BGP, /* the same in an installation with Calico's native v3 CRDs */
     LIST_DEPLOYMENTS,
     LIST_STATEFUL_SETS,
     LIST_POLICIES,
