@@ -517,7 +517,8 @@ static void on_addresses(void *arg, struct evutil_addrinfo *addresses, const cha
     address_next(d);
 }
 
-#define VALID_NAME "an IP address, or a DNS name of at most 255 bytes without a port or a final dot"
+#define VALID_NAME                                                                                 \
+    "an IP address, or a valid DNS name of at most 255 bytes without a port or a final dot"
 
 /* Returns NULL if TLS can use the names of the server and the proxy. */
 static const char *name_error(const struct kube_dial *d)

@@ -32,7 +32,7 @@ struct kube_tls_refusal {
     char *text; /* owned; NULL: none was rejected */
 };
 
-/* OpenSSL refuses a name of more than 255 bytes. Version 4 also refuses a port or a final dot. */
+/* OpenSSL refuses a name of more than 255 bytes. Version 4 refuses any invalid DNS name. */
 bool kube_tls_is_valid_name(SSL_CTX *ctx, const char *server_name);
 
 /*
