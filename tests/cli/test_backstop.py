@@ -273,6 +273,12 @@ def test_an_unchanged_file_names_the_variables(compare):
     assert compare(files({"a.yaml": "net:\n  dbs: a\ndb: a\n"}), files({"a.yaml": "net:\n  dbs: b\ndb: b\n"}))[0] == 0
 
 
+@pytest.mark.parametrize("use", ["${X%.*}.1", "${X#a}", "${X/a/b}", "${X^}", "${X,}"])
+def test_a_variable_with_a_string_operator(compare, use):
+    user = {"web.yaml": service(f"loadBalancerIP: '{use}'")}
+    assert compare(user | {"site.env": "X=a\n"}, user | {"site.env": "X=b\n"})[:2] == (4, ["new/site.env:1"])
+
+
 def test_a_line_is_searched_only_in_its_own_document(compare):
     def files(encoded):
         second = made("v1", "Secret", "stringData: {a: NodePort}\n", "b")

@@ -137,6 +137,8 @@ UNANNOUNCED = (3, [("unannounced", None, None)])
     ([STATIC, l2()], [STATIC], UNANNOUNCED),
     ([HOME, STATIC, l2()], [OTHER, STATIC, l2()], (3, [("pool-goes", None, None)])),
     ([HOME, EDGE, l2()], [HOME, EDGE, l2(ipAddressPools=["edge"])], (4, [])),
+    ([HOME, pool("six", "2001:db8::/120"), l2()], [OTHER, pool("six", "2001:db8::/120"), l2()], (4, [])),
+    ([HOME, STATIC, l2()], [HOME, l2()], (0, [])),
     ([HOME, STATIC, l2()], [HOME, STATIC, l2(ipAddressPools=["home"])], (0, [])),
     ([HOME, l2(), ROUTER], [HOME, bgp(), ROUTER], (0, [])),
     ([HOME, bgp()], [HOME, bgp("renamed")], (0, [])),
@@ -152,6 +154,15 @@ def test_the_pools_of_a_chart_without_a_request(compare, old, new, expected):
 def test_one_of_two_pools_is_no_longer_announced(compare, values, remaining, status):
     files = {"app.yaml": [release(values)]}
     assert compare(([HOME, STATIC, l2()], files), ([HOME, STATIC, l2(ipAddressPools=[remaining])], files)).status == status
+
+
+def test_a_release_takes_its_request_from_another_config_map(compare):
+    def files(name):
+        maps = [config_map({"values.yaml": json.dumps(asking(ip))}) | {"metadata": {"name": color}}
+                for color, ip in (("blue", "192.0.2.241"), ("green", "192.0.2.242"))]
+        return [HOME, l2()], {"app.yaml": [release(valuesFrom=[{"kind": "ConfigMap", "name": name}]), *maps]}
+    result = compare(files("blue"), files("green"))
+    assert result.status == 4 and "HelmRelease network/ingress has a new request" in result.out
 
 
 def test_a_requested_ip_loses_the_last_router(compare):

@@ -15,14 +15,15 @@ void variables_done(struct variables *all)
 
 /* --- uses --- */
 
-/* Adds the name at the start of the text. It ends as in ${A}, ${A:=b}, ${A-b}, {{ A | b }} or
+/* Adds the name at the start of the text. It ends as in ${A}, ${A:=b}, ${A-b}, ${A%.*}, {{ A | b }}
+ * or
  * (.Values.A). */
 static void add_name(struct variables *all, const char *text)
 {
     char name[NAME_MAX_LEN], *kept;
     size_t len;
 
-    for (len = 0; text[len] != '\0' && strchr(" }|):=-", text[len]) == NULL; len++) {
+    for (len = 0; text[len] != '\0' && strchr(" }|):=-%#/^,", text[len]) == NULL; len++) {
         if (len == sizeof(name))
             return;
         name[len] = text[len];

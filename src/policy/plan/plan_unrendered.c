@@ -289,12 +289,20 @@ static bool may_have_ip_from(const struct comparison *c, const struct pool *p)
     return false;
 }
 
+static void add_doubt(const struct comparison *c, const char *why)
+{
+    struct string_list *doubts = &c->diff->doubts;
+
+    doubts->items[doubts->count++] = arena_printf(
+        c->arena, "%s %s. Check which IP its Service has in the cluster.", c->after->name, why);
+}
+
 /* The IP of the source is not known, so it is certain to suffer only if all its pools do. */
 static void compare_possible_pools(const struct comparison *c)
 {
     const struct snapshot *old = c->old->cfg;
-    const struct pool *unannounced = NULL;
-    size_t gone = 0, unharmed = 0;
+    const struct pool *unannounced = NULL, *gone = NULL;
+    bool has_unharmed = false;
 
     for (size_t i = 0; i < old->pool_count; i++) {
         const struct pool *p = &old->pools[i];
@@ -304,19 +312,21 @@ static void compare_possible_pools(const struct comparison *c)
         if (becomes_unannounced(c, p))
             unannounced = p;
         else if (p->prefix_count > 0 && !pool_remains(p, c->new->cfg))
-            gone++;
+            gone = p;
         else
-            unharmed++;
+            has_unharmed = true;
     }
-    if (unannounced != NULL && unharmed == 0)
+    if (unannounced != NULL && !has_unharmed)
         add_change(c, (struct request_change){.outcome = REQUEST_UNANNOUNCED, .path = ""});
-    else if (gone > 0 && unharmed == 0)
+    else if (gone != NULL && !has_unharmed)
         add_change(c, (struct request_change){.outcome = REQUEST_POOL_GOES, .path = ""});
     else if (unannounced != NULL)
-        c->diff->doubts.items[c->diff->doubts.count++] = arena_printf(
-            c->arena,
-            "%s may have an IP of pool %s, which is no longer announced. To find out, compare with the cluster: `kubectl steellb plan -f`.",
-            c->after->name, unannounced->name);
+        add_doubt(c,
+                  arena_printf(c->arena, "may have an IP of pool %s, which is no longer announced",
+                               unannounced->name));
+    else if (gone != NULL)
+        add_doubt(c, arena_printf(c->arena, "may have an IP of pool %s, which loses all its IPs",
+                                  gone->name));
 }
 
 static void compare_pools(const struct comparison *c)
@@ -353,6 +363,12 @@ static void each_address(const struct comparison *c, const struct unrendered *u,
     }
 }
 
+/* The request need not be in changed text. `valuesFrom` can name another existing ConfigMap. */
+static bool may_replace_an_ip(const struct comparison *c, struct ip requested)
+{
+    return c->before != NULL && c->before->has_load_balancer && !requests(c->before, requested);
+}
+
 static void compare_requests(const struct comparison *c)
 {
     size_t count = c->diff->count;
@@ -360,7 +376,14 @@ static void compare_requests(const struct comparison *c)
     each_address(c, c->before, compare_address);
     if (c->diff->count == count)
         compare_pools(c);
+    count = c->diff->count;
     each_address(c, c->after, note_new_address);
+    for (size_t i = count; i < c->diff->count; i++) {
+        if (may_replace_an_ip(c, c->diff->changes[i].to)) {
+            add_doubt(c, "has a new request, so its Service may move to another IP");
+            break;
+        }
+    }
 }
 
 struct unrendered_diff unrendered_compare(const struct plan *old, const struct plan *new,
@@ -371,7 +394,8 @@ struct unrendered_diff unrendered_compare(const struct plan *old, const struct p
     struct unrendered_diff d = {
         .changed.items = arena_calloc(a, old_count + new_count, sizeof(const char *)),
         .same.items = arena_calloc(a, new_count, sizeof(const char *)),
-        .doubts.items = arena_calloc(a, new_count, sizeof(const char *)),
+        /* A source can have one doubt about its pools, and one about its requests. */
+        .doubts.items = arena_calloc(a, 2 * new_count, sizeof(const char *)),
     };
 
     for (size_t i = 0; i < new_count; i++) {

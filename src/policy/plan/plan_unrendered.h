@@ -29,7 +29,7 @@ struct unrendered_diff {
     bool disturbs;
     struct string_list changed; /* the names of those that differ, or exist in one plan only */
     struct string_list same;
-    struct string_list doubts; /* a message for each one whose IP is unknown, and may be harmed */
+    struct string_list doubts; /* messages about those whose IP is unknown, and may be harmed */
 };
 
 /* Both plans need a configuration for `changes`. The lists are in the arena. */
