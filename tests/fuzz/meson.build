@@ -12,6 +12,10 @@ foreach name : ['time', 'socket', 'posix_spawnp', 'own_connection_try', 'own_con
 endforeach
 cluster_state = declare_dependency(sources: ['cluster/edit.c', 'cluster/state.c', 'cluster/world.c'], dependencies: web,
   compile_args: '-DCLUSTER_FOLDER="@0@"'.format(meson.current_source_dir() / 'cluster'), link_args: replaced_world)
+machine = {}
+foreach name : ['capture', 'detector', 'handoff', 'handover', 'health', 'owner', 'probe', 'reachability', 'shadows']
+  machine += {name: declare_dependency(sources: 'machines' / name + '.c')}
+endforeach
 fuzz_targets = {
   'admission_review': [webhook],
   'adopt_from': [migrate, jansson],
@@ -30,6 +34,7 @@ fuzz_targets = {
   'gossip_packet': [membership],
   'gossip_stream': [membership],
   'handover': [announce],
+  'handover_fsm': [machine['handover'], machine['owner'], announce],
   'history': [announce],
   'holdings': [plan],
   'flow': [requests],
@@ -53,11 +58,15 @@ fuzz_targets = {
   'path_mtu': [announce],
   'reachability': [monitor],
   'handoff': [relay],
+  'handoff_fsm': [machine['handoff'], machine['shadows'], relay],
   'relay': [relay],
+  'relay_fsm': [relay],
   'probe': [probe],
+  'probing_fsm': [machine['capture'], machine['probe'], machine['reachability'], monitor],
   'capture': [trace],
   'trace': [trace],
   'heartbeat': [membership],
+  'heartbeat_fsm': [machine['detector'], machine['health'], heartbeat],
   'response_set': [speaker],
   'ring': [membership],
   'heartbeat_question': [membership],
