@@ -499,8 +499,10 @@ static void take_heartbeat(struct ring *r, struct mono now, struct contact *n,
         vote(r, now, n); /* report that we hear it again */
     for (size_t i = k->verdict_count; i > 0; i--)
         verdict_take(r, now, &k->verdicts[i - 1]);
-    if (k->is_last)
-        n->c.met = false; /* no more heartbeats are expected */
+    if (!k->is_last)
+        return;
+    n->c.met = false;                /* no more heartbeats are expected */
+    n->c.echo_floor = n->c.sent_seq; /* a replay of an earlier one must not meet it again */
 }
 
 /* A vote must be newer than the last one from the same process, and addressed to our process. Both
