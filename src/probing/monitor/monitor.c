@@ -136,6 +136,24 @@ static bool has_lost_syn(const struct probe_fsm *f)
            (f->result == PROBE_ANSWERS && f->tries > 1);
 }
 
+static void on_next_hop(void *arg, const struct probe_fsm *f);
+
+/* Probes the current port at the next hop that `q` names. */
+static bool ask_port_of_hop(struct asking *asking, struct probe_question q)
+{
+    q.port = asking->watched->ports[asking->port];
+    return prober_ask(asking->monitor->tools.prober, &asking->path, &q, on_next_hop, asking) >= 0;
+}
+
+/* Goes on to the next port after a failure, as long as no port is known to be in use. A router may
+ * return all probes to this node, so this can be the only way to find one. */
+static bool ask_further_port_of_hop(struct asking *asking, const struct probe_fsm *f)
+{
+    return used_ports_are_unknown(asking->watched) && has_lost_syn(f) &&
+           ++asking->port < asking->watched->port_count &&
+           ask_port_of_hop(asking, probe_fsm_next_question(f));
+}
+
 /* Ends a probe that went straight to one next hop. Its failure does not count against the address,
  * and can only start a hop test. */
 static void on_next_hop(void *arg, const struct probe_fsm *f)
@@ -144,6 +162,10 @@ static void on_next_hop(void *arg, const struct probe_fsm *f)
     struct monitor *m = asking->monitor;
     struct watched *w = asking->watched;
 
+    if (f->result == PROBE_ANSWERS)
+        used_ports_add(m, w, asking->port);
+    if (ask_further_port_of_hop(asking, f))
+        return;
     if (has_lost_syn(f))
         monitor_hint(m, w, HINT_DOUBT, f->question.port);
     schedule_skip(&m->schedule, &w->scheduled, mono_now());
@@ -157,10 +179,14 @@ static bool ask_next_hop(struct asking *asking)
     struct watched *w = asking->watched;
     struct ip via = monitor_next_hop(m, w, &asking->path);
 
-    return via.family != IP_NONE &&
-           prober_ask(m->tools.prober, &asking->path,
-                      &(struct probe_question){.ip = w->ip, .via = via, .port = w->ports[w->port]},
-                      on_next_hop, asking) >= 0;
+    if (via.family == IP_NONE)
+        return false;
+    while (used_ports_excludes(w, asking->port))
+        asking->port++;
+    if (ask_port_of_hop(asking, (struct probe_question){.ip = w->ip, .via = via}))
+        return true;
+    asking->port = 0;
+    return false;
 }
 
 static struct monitor_target target_of(const struct asking *asking, const struct observation *o)
@@ -171,27 +197,36 @@ static struct monitor_target target_of(const struct asking *asking, const struct
                                    o->keeps_source,         0};
 }
 
-static bool has_never_accepted(const struct asking *asking, const struct observation *o)
+/* Marks the port as used if it has accepted a probe of another node, or of an earlier process. */
+static void recall_use(struct asking *asking, const struct observation *o)
 {
     const struct monitor_memory *memory = &asking->monitor->options.memory;
     const struct monitor_target target = target_of(asking, o);
+    struct watched *w = asking->watched;
 
-    return asking->watched->port_count > 1 && diagnosis_may_be_unused(o) &&
-           (asking->watched->used >> asking->port & 1) == 0 &&
-           (memory->has == NULL || !memory->has(memory->arg, &target));
+    if (w->port_count > 1 && !used_ports_has(w, asking->port) && memory->has != NULL &&
+        memory->has(memory->arg, &target))
+        used_ports_add(asking->monitor, w, asking->port);
 }
 
 static void note_accepted(struct asking *asking, const struct probe_fsm *f)
 {
     struct watched *w = asking->watched;
 
-    w->used |= UINT64_C(1) << asking->port;
+    used_ports_add(asking->monitor, w, asking->port);
     w->ports[w->port_count + asking->port] = f->from_port;
     count_time(asking->monitor, f->took_ns);
+}
+
+/* The failures of ports that may be unused count only if every port fails in that way. So they are
+ * taken back when another port accepts, or when its probe returns, because it might have. */
+static void take_back_unused_ports(struct asking *asking)
+{
     if (!asking->worst.may_be_unused)
         return;
     asking->worst.cause = CAUSE_NOT_PROBED;
-    asking->lossy_port = f->tries > 1 ? f->question.port : 0;
+    asking->worst.may_be_unused = false;
+    asking->lossy_port = 0;
 }
 
 /* Like diagnose, but also counts the responses that other nodes and earlier processes have seen. */
@@ -220,7 +255,7 @@ static void test_failed_pods(struct monitor *m, struct watched *w)
     const bool is_excused = traced_finding(w->traced).cause == CAUSE_STARTING;
 
     for (size_t i = 0; i < w->port_count; i++) {
-        if (w->port_count == 1 || (w->used >> i & 1) != 0) {
+        if (w->port_count == 1 || used_ports_has(w, i)) {
             monitor_hint(m, w, is_excused ? HINT_FAILED : HINT_DOUBT, w->ports[i]);
             return;
         }
@@ -233,15 +268,23 @@ static enum cause note_result(struct asking *asking, struct observation *o)
 {
     struct watched *w = asking->watched;
     const struct probe_fsm *f = o->probe;
+    const bool has_returned = diagnose(o) == CAUSE_RETURNED;
+    const bool has_failed = diagnosis_may_be_unused(o);
     bool may_be_unused;
     enum cause cause;
 
     o->is_routed = w->is_routed;
     o->has_answered = (w->answered >> asking->port & 1) != 0;
     o->keeps_source = w->keeps_source;
-    may_be_unused = has_never_accepted(asking, o);
-    if (may_be_unused && w->used != 0)
+    if (has_failed || has_returned)
+        recall_use(asking, o);
+    if ((has_failed || has_returned) && used_ports_excludes(w, asking->port))
         return CAUSE_NOT_PROBED;
+    may_be_unused = has_failed && used_ports_are_unknown(w);
+    if (may_be_unused && asking->worst.cause == CAUSE_RETURNED)
+        return CAUSE_NOT_PROBED;
+    if (!may_be_unused)
+        take_back_unused_ports(asking);
     cause = diagnose_with_memory(asking, o);
     if (failed_pods_recall(asking->monitor, w))
         test_failed_pods(asking->monitor, w);
@@ -257,8 +300,7 @@ static enum cause note_result(struct asking *asking, struct observation *o)
         w->answered |= UINT64_C(1) << asking->port;
     if (f->result == PROBE_ANSWERS)
         note_accepted(asking, f);
-    if (cause_severity(cause) <= cause_severity(asking->worst.cause) &&
-        (may_be_unused || !asking->worst.may_be_unused))
+    if (cause_severity(cause) <= cause_severity(asking->worst.cause))
         return may_be_unused ? CAUSE_NOT_PROBED : cause;
     describe(asking, o);
     asking->worst.cause = cause;
@@ -351,7 +393,6 @@ static void on_end(void *arg, const struct probe_fsm *heard)
     struct probe_fsm result = *heard;
     const struct probe_fsm *f = &result;
     struct observation o = {.probe = f};
-    struct probe_question next = f->question;
     enum cause cause;
 
     if (asking->port == 0)
@@ -368,10 +409,8 @@ static void on_end(void *arg, const struct probe_fsm *heard)
         if (check_isolation(asking, o.announcer))
             return;
     }
-    next.has_station = true;
-    memcpy(next.station, f->stations[0], ETH_ALEN);
     if (cause_outcome(cause) == OUTCOME_FAILS || f->station_count == 0 ||
-        ++asking->port >= w->port_count || !ask_port(asking, next))
+        ++asking->port >= w->port_count || !ask_port(asking, probe_fsm_next_question(f)))
         end_round(m, asking);
 }
 

@@ -120,9 +120,7 @@ struct ip monitor_next_hop(const struct monitor *m, struct watched *w,
 static void add_ports(struct capture_target *t, const struct watched *w, uint16_t only)
 {
     for (size_t i = 0; i < w->port_count; i++) {
-        bool is_unused = w->used != 0 && (w->used >> i & 1) == 0;
-
-        if (only != 0 ? w->ports[i] == only : !is_unused)
+        if (only != 0 ? w->ports[i] == only : !used_ports_excludes(w, i))
             t->ports[t->port_count++] = w->ports[i];
     }
 }
@@ -255,6 +253,15 @@ static void find_watched(void *arg, struct watched *w)
         s->found = w;
 }
 
+static bool is_only_for_unused_port(const struct watched *w, const struct capture_target *target)
+{
+    for (size_t i = 0; i < w->port_count && target->port_count == 1; i++) {
+        if (w->ports[i] == target->ports[0])
+            return used_ports_excludes(w, i);
+    }
+    return false;
+}
+
 struct trace_query *monitor_test_hops(struct monitor *m, const struct capture_target *target)
 {
     struct hop_test_options test = {0};
@@ -273,8 +280,8 @@ struct trace_query *monitor_test_hops(struct monitor *m, const struct capture_ta
         add_targets(m, &test.evidence);
     }
     test.evidence.target.is_requested = true;
-    if (w == NULL || test.evidence.is_restricted)
-        return tracer_query(m->tracer, NULL, &test);
+    if (w == NULL || test.evidence.is_restricted || is_only_for_unused_port(w, target))
+        return tracer_query(m->tracer, NULL, &test); /* the result does not count for the address */
     if (w->traced == NULL)
         w->traced = tracer_add(m->tracer, w);
     return tracer_query(m->tracer, w->traced, &test);

@@ -21,7 +21,7 @@ struct watched {
     json_t *problem;
     /* A bit for each port that has ever accepted or refused a probe, by index. */
     uint64_t answered;
-    /* A bit for each port that has ever accepted one. */
+    /* A bit for each port that has ever accepted one, also from another node or process. */
     uint64_t used;
     /* Its hop tests, which the tracer owns. It is NULL until a probe is lost. */
     struct traced *traced;
@@ -69,7 +69,7 @@ struct asking {
     struct {
         enum cause cause;
         enum probe_result result;
-        /* The port may be unused, so its result stops counting when another port accepts. */
+        /* The port may be unused, so its result counts only if all others may be unused too. */
         bool may_be_unused;
         size_t port;
         int64_t took_ns;
@@ -101,6 +101,12 @@ struct monitor {
 void monitor_report(struct monitor *m, struct watched *w, const char *text);
 void monitor_each_watched(const struct monitor *m, void (*fn)(void *arg, struct watched *w),
                           void *arg);
+
+/* monitor_used_ports.c; `index` is that of a port */
+bool used_ports_has(const struct watched *w, size_t index);
+bool used_ports_are_unknown(const struct watched *w); /* none of several ports has accepted yet */
+bool used_ports_excludes(const struct watched *w, size_t index); /* only other ports have */
+void used_ports_add(struct monitor *m, struct watched *w, size_t index);
 
 /* monitor_shares.c */
 struct prefix monitor_subnet_of(struct monitor *m, struct ip ip); /* zeroed: none of this node */

@@ -23,6 +23,9 @@ enum {
      * as a client does: connection tracking may remember an endpoint that is gone. */
     PORT_FIRST = 61000,
     PORTS = 65536 - PORT_FIRST,
+    /* How often a SYN that has returned is repeated. With two next hops, all eight SYNs return in
+     * one of 256 probes. */
+    REPEATS_MAX = 7,
 };
 
 /* Sockets on one interface for one family; they stay open for the next probe. */
@@ -41,6 +44,7 @@ struct run {
     struct probe_source source;
     struct listener *at;
     int port_fd; /* probe_socket_hold_port, while a SYN is unanswered; negative: none */
+    unsigned repeats;
     probe_fn fn; /* NULL: cancelled */
     void *arg;
 };
@@ -163,6 +167,32 @@ static void tick(struct prober *p, struct run *r, struct mono now)
     act(r, probe_fsm_tick(&r->fsm, now));
 }
 
+static void start(struct prober *p, struct run *r, const struct probe_question *q, struct mono now)
+{
+    r->fsm.from_port =
+        q->from_port != 0 ? q->from_port : (uint16_t)(PORT_FIRST + p->port++ % PORTS);
+    /* The lower half is below 0xffff, so that the acknowledgement (+1) still has the mark. */
+    r->fsm.sequence = (uint32_t)p->mark << 16 | (uint32_t)random_below(&p->random, 0xffff);
+    if (q->burst != 0)
+        r->fsm.sequence = (uint32_t)p->mark << 16 | (uint32_t)q->burst << 8 | q->place;
+    probe_fsm_start(&r->fsm, q, now);
+}
+
+/* An ECMP router sends some source ports back to this node, which says nothing about the port. So
+ * the SYN is repeated from another one, unless the caller wants to test exactly this path. */
+static void repeat_if_returned(struct prober *p, struct run *r, struct mono now)
+{
+    const struct probe_question q = probe_fsm_next_question(&r->fsm);
+
+    if (r->fsm.step != PROBE_DONE || r->fsm.result != PROBE_RETURNED || r->repeats == REPEATS_MAX)
+        return;
+    if (ip_eq(q.via, q.ip) || q.burst != 0 || q.from_port != 0 || q.is_balanced)
+        return;
+    r->repeats++;
+    start(p, r, &q, now);
+    tick(p, r, now);
+}
+
 /* --- the loop --- */
 
 /* A live host answers the first try. Later answers may wait for a round of heartbeats, so that a
@@ -202,8 +232,10 @@ static void work(struct prober *p)
     while (*at != NULL) {
         struct run *r = *at;
 
-        if (r->fn != NULL)
+        if (r->fn != NULL) {
             tick(p, r, now);
+            repeat_if_returned(p, r, now);
+        }
         if (r->fsm.step != PROBE_DONE && r->fn != NULL) {
             at = &r->next;
             continue;
@@ -351,13 +383,7 @@ int prober_ask(struct prober *p, const struct probe_path *path, const struct pro
     run->arg = arg;
     run->fsm.from = path->source.ip;
     run->fsm.saves_requests = is_rate_limited(p, q) && !q->is_conflict_probe;
-    run->fsm.from_port =
-        q->from_port != 0 ? q->from_port : (uint16_t)(PORT_FIRST + p->port++ % PORTS);
-    /* The lower half is below 0xffff, so that the acknowledgement (+1) still has the mark. */
-    run->fsm.sequence = (uint32_t)p->mark << 16 | (uint32_t)random_below(&p->random, 0xffff);
-    if (q->burst != 0)
-        run->fsm.sequence = (uint32_t)p->mark << 16 | (uint32_t)q->burst << 8 | q->place;
-    probe_fsm_start(&run->fsm, q, now);
+    start(p, run, q, now);
     add_run(p, run, now);
     return 0;
 }

@@ -64,6 +64,15 @@ void probe_fsm_start(struct probe_fsm *f, const struct probe_question *q, struct
     f->step = PROBE_KNOCKING;
 }
 
+struct probe_question probe_fsm_next_question(const struct probe_fsm *f)
+{
+    struct probe_question q = f->question;
+
+    q.has_station = true;
+    memcpy(q.station, f->stations[0], MAC_LEN);
+    return q;
+}
+
 static int64_t stations_ns(const struct probe_question *q)
 {
     if (q->has_station)

@@ -88,6 +88,8 @@ enum probe_act {
 };
 
 void probe_fsm_start(struct probe_fsm *f, const struct probe_question *q, struct mono now);
+/* The question of `f` for a further probe to its first station, which skips ARP or NDP. */
+struct probe_question probe_fsm_next_question(const struct probe_fsm *f);
 /* Call it at `due`, and after probe_fsm_hear, until it returns PROBE_SEND_NOTHING. */
 enum probe_act probe_fsm_tick(struct probe_fsm *f, struct mono now);
 bool probe_fsm_requests(const struct probe_fsm *f, struct mono now); /* the next tick would */

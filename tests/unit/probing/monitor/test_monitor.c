@@ -490,6 +490,59 @@ static void the_first_peer_forwards_nothing(void **state)
     assert_int_equal(f->changes, 1);
 }
 
+/* One of two ports is open, and the router returns its probes. The refusals of the other one must
+ * not count meanwhile. */
+static void a_returned_port_may_be_the_open_one(void **state)
+{
+    struct fixture *f = *state;
+
+    for (uint16_t open = PORT; open <= PORT + 1; open++) {
+        add_router(f);
+        f->second_port = PORT + 1;
+        f->hosts[ELM].port = f->hosts[ELM].returns_port = open;
+        f->hosts[ELM].refuses_others = true;
+        put(f, FAR, NULL, true);
+        pass(f, 120000);
+        assert_string_equal(views(f), FAR " returned, 0 owners\n");
+        f->hosts[ELM].returns_port = 0;
+        pass(f, 32000);
+        assert_string_equal(views(f), FAR " accepted, 0 owners\n");
+        assert_string_equal(told(f), "");
+        put(f, NULL, NULL, true);
+    }
+}
+
+static void an_unused_port_that_returns_does_not_delay_a_recovery(void **state)
+{
+    struct fixture *f = *state;
+
+    add_router(f);
+    f->second_port = PORT + 1;
+    f->hosts[ELM].refuses = f->hosts[ELM].refuses_others = true;
+    put(f, FAR, NULL, true);
+    pass(f, 20000);
+    assert_non_null(strstr(told(f), FAR " lost: ")); /* no port is open */
+    f->hosts[ELM].refuses = false;
+    f->hosts[ELM].returns_port = PORT + 1;
+    pass(f, 32000);
+    assert_non_null(strstr(told(f), FAR " back: "));
+}
+
+static void a_returned_syn_is_repeated(void **state)
+{
+    struct fixture *f = *state;
+
+    add_router(f);
+    f->hosts[ELM].returns_next = 7;
+    put(f, FAR, NULL, true);
+    pass(f, 2000);
+    assert_string_equal(views(f), FAR " accepted, 0 owners\n");
+    assert_int_equal(f->hosts[ELM].syns, 8);
+    f->hosts[ELM].returns = true;
+    pass(f, 32000);
+    assert_int_equal(f->hosts[ELM].syns, 16); /* the repetitions end */
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -507,6 +560,9 @@ int main(void)
         TEST(asked_through_a_router),
         TEST(a_new_peer_forwards_nothing),
         TEST(the_first_peer_forwards_nothing),
+        TEST(a_returned_port_may_be_the_open_one),
+        TEST(an_unused_port_that_returns_does_not_delay_a_recovery),
+        TEST(a_returned_syn_is_repeated),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -100,10 +100,13 @@ static void answer_segment(struct fake_host *h, struct fake_frame *f, size_t ip_
     rd_skip(&ports, 2);
     port = rd_u16(&ports);
     exchange(f->bytes, f->bytes + ETH_ALEN, ETH_ALEN);
-    if (h->returns)
+    if (h->returns || h->returns_next > 0 || port == h->returns_port)
         fake_packet_put(f);
     else if (port == h->port)
         answer_syn(f, ip, tcp, h->refuses ? RST | ACK : SYN | ACK);
+    else if (h->refuses_others)
+        answer_syn(f, ip, tcp, RST | ACK);
+    h->returns_next -= h->returns_next > 0;
 }
 
 static void answer(struct fake_host *h, struct fake_frame f)

@@ -18,6 +18,9 @@ struct fake_host {
     uint16_t port;
     bool refuses;          /* that port replies with a RST instead */
     bool returns;          /* it sends SYNs back to where they come from */
+    unsigned returns_next; /* it does that with so many SYNs, as an ECMP router may */
+    uint16_t returns_port; /* and with all SYNs to this port */
+    bool refuses_others;   /* the other ports reply with a RST */
     bool is_proxy;         /* it answers ARP and Neighbor Discovery for every address */
     struct prefix proxied; /* the same for this network only; len 0: none */
     unsigned syns, resets; /* number received */
