@@ -287,7 +287,8 @@ spec:
               password:
                 description: >-
                   Password for TCP MD5 signatures (RFC 2385). Every user who may read this object can see it, so
-                  passwordSecret is recommended.
+                  passwordSecret is recommended. Setting both is an error. A password has at most 80 bytes, and a
+                  trailing newline is removed with a warning.
                 type: string
               passwordSecret:
                 description: >-
