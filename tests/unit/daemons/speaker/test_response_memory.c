@@ -50,23 +50,33 @@ static void restart(void)
     }
 }
 
+static void turn(void)
+{
+    for (int i = 0; i < 4; i++)
+        (void)event_base_loop(f.base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
+}
+
+static void serve(void)
+{
+    turn();
+    for (size_t i = 0; i < fake_server.count; i++) {
+        CLEANUP(xfreep) char *body = NULL;
+        unsigned status;
+
+        if (fake_server.requests[i].fetch == NULL)
+            continue;
+        f.writes += strncmp(fake_server.requests[i].line, "GET", 3) != 0;
+        status = f.is_down ? 503 : server_write(fake_server.requests[i].line, &body);
+        server_answer(i, 0, status, body != NULL ? body : "");
+    }
+}
+
 /* The steps are so long that both speakers read the object before either writes it. */
 static void pass(int seconds)
 {
     for (int step = 0; step < 2 * seconds; step++) {
         fake_clock.ns += NS_PER_SEC / 2;
-        for (int turn = 0; turn < 4; turn++)
-            (void)event_base_loop(f.base, EVLOOP_ONCE | EVLOOP_NONBLOCK);
-        for (size_t i = 0; i < fake_server.count; i++) {
-            CLEANUP(xfreep) char *body = NULL;
-            unsigned status;
-
-            if (fake_server.requests[i].fetch == NULL)
-                continue;
-            f.writes += strncmp(fake_server.requests[i].line, "GET", 3) != 0;
-            status = f.is_down ? 503 : server_write(fake_server.requests[i].line, &body);
-            server_answer(i, 0, status, body != NULL ? body : "");
-        }
+        serve();
     }
 }
 
@@ -171,6 +181,31 @@ static void test_a_full_set_fits_an_annotation(void **state)
     assert_in_range(strlen(text), RESPONSE_SET_MAX, 255 << 10);
 }
 
+/* The first request has edited the object, and its response is still to come. */
+static void test_a_key_during_a_write_is_saved_next(void **state)
+{
+    (void)state;
+    response_memory_add(f.speakers[0], key("web", 80));
+    pass(10);
+    response_memory_add(f.speakers[0], key("web", 81));
+    fake_clock.ns += NS_PER_SEC;
+    serve(); /* the read */
+    turn();
+    assert_memory_equal(fake_server.requests[fake_server.count - 1].line, "PUT", 3);
+    response_memory_add(f.speakers[0], key("web", 82));
+    pass(5);
+    assert_true(recalls(key("web", 82)));
+}
+
+static void test_an_unsaved_key_is_forgotten_too(void **state)
+{
+    (void)state;
+    response_memory_add(f.speakers[0], key("web", 80));
+    assert_true(response_memory_has(f.speakers[0], key("web", 80)));
+    response_memory_forget(f.speakers[0], response_service_key("web"));
+    assert_false(response_memory_has(f.speakers[0], key("web", 80)));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -180,6 +215,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_retries_with_backoff, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_forgets_one_service, set_up, tear_down),
         cmocka_unit_test(test_a_full_set_fits_an_annotation),
+        cmocka_unit_test_setup_teardown(test_a_key_during_a_write_is_saved_next, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_an_unsaved_key_is_forgotten_too, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -352,6 +352,28 @@ static void test_second_behind_interface(void **state)
     expect_router(w, "b", "fe80::99", 2);
 }
 
+/* Any host can send advertisements, so all of them are dialled in turn, at growing intervals. */
+static void test_routers_are_tried_in_turn(void **state)
+{
+    struct world *w = *state;
+
+    unnumbered(w, "a", "eth0");
+    expect_config(w, "");
+    fake_tcp.refuses = true;
+    hear(w, 2, "fe80::99", "");
+    hear(w, 2, "fe80::66", "");
+    expect_later(w, 2500, "");
+    expect_router(w, "a", "fe80::99", 2);
+    expect_later(w, 3000, "");
+    expect_router(w, "a", "fe80::99", 2);
+    expect_later(w, 1000, "");
+    expect_router(w, "a", "fe80::66", 2);
+    fake_tcp.refuses = false;
+    expect_later(w, 7000, "a up");
+    expect_later(w, 20000, "");
+    expect_router(w, "a", "fe80::66", 2);
+}
+
 /* A new peer gets the router that is already known on its interface. */
 static void test_replaced_behind_interface(void **state)
 {
@@ -364,6 +386,21 @@ static void test_replaced_behind_interface(void **state)
     replace_first(w);
     expect_config(w, "a" REMOVED "; b up");
     expect_router(w, "b", "fe80::99", 2);
+}
+
+static void test_moved_to_another_interface(void **state)
+{
+    struct world *w = *state;
+
+    fake_interface_put("eth1", 3, "fe80::3/64");
+    unnumbered(w, "a", "eth0");
+    expect_config(w, "");
+    hear(w, 2, "fe80::99", "a up");
+    unnumbered(w, "a", "eth1");
+    replace_first(w);
+    expect_config(w, "a" REMOVED);
+    hear(w, 3, "fe80::77", "a up");
+    expect_router(w, "a", "fe80::77", 3);
 }
 
 /* An interface with a network of two hosts gives the peer's address, which another peer may
@@ -726,6 +763,8 @@ int main(void)
         TEST(test_bfd_taken_away_from_a_session),
         TEST(test_bfd_of_ibgp),
         TEST(test_bfd_of_unnumbered),
+        TEST(test_routers_are_tried_in_turn),
+        TEST(test_moved_to_another_interface),
         TEST(test_renamed),
         TEST(test_changed),
         TEST(test_bfd_never_comes_up),
