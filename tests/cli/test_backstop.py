@@ -243,9 +243,19 @@ def test_the_class_of_a_chart_may_be_ours(compare, carrier):
     assert compare(old, old | {"second.yaml": yaml.safe_dump(pool("second", "203.0.113.0/28"))})[0] == 0
 
 
-def test_a_schema_sets_no_class(compare):
-    old = {"values.schema.json": '{"properties": {"loadBalancerClass": {"type": "string"}}}'}
+@pytest.mark.parametrize("old", [
+    {"values.schema.json": '{"properties": {"loadBalancerClass": {"type": "string"}}}'},
+    {"src/service.ts": "interface Service {\n  loadBalancerClass: string;\n}\n"},
+    {"templates/web.yaml": "{{- if .Values.on }}\n" + service("loadBalancerClass: {{ .Values.class }}") + "{{- end }}\n"},
+    {"web.yaml": release("service: {enabled: false, loadBalancerClass: lan}")},
+], ids=["schema", "source code", "template", "disabled"])
+def test_a_class_that_hides_no_service(compare, old):
     assert compare(old, old | {"pool.yaml": config("203.0.113.0/28")})[0] == 0
+
+
+def test_a_class_from_a_variable_may_be_the_given_one(compare):
+    old = {"web.yaml": release("service: {type: LoadBalancer, loadBalancerClass: '${CLASS}'}")}
+    assert compare(old, old | {"pool.yaml": config("203.0.113.0/28")}, "--lb-class=lan")[:2] == (4, ["new/web.yaml:7"])
 
 
 @pytest.mark.parametrize(("text", "request_"), [

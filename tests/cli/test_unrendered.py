@@ -165,6 +165,23 @@ def test_a_release_takes_its_request_from_another_config_map(compare):
     assert result.status == 4 and "HelmRelease network/ingress has a new request" in result.out
 
 
+def test_a_requested_pool_is_renamed(compare):
+    def files(name):
+        return {"app.yaml": [release({"annotations": {"metallb.io/address-pool": name}})]}
+    old, renamed = ([HOME, l2()], files("home")), [pool("new", "192.0.2.240-192.0.2.249"), l2()]
+    assert outcome(compare, old, (renamed, files("home"))) == (3, [("pool-goes", None, None)])
+    assert outcome(compare, old, (renamed, files("new"))) == (4, [])
+
+
+@pytest.mark.parametrize("files", [UNPINNED, {"app.yaml": [release(asking("192.0.2.240"))]}], ids=["any IP", "requested IP"])
+@pytest.mark.parametrize("advertisement", [l2, bgp])
+def test_an_advertisement_starts_to_select_services(compare, files, advertisement):
+    plain, selective = advertisement(), advertisement("some", serviceSelectors=[{"matchLabels": {"a": "b"}}])
+    assert compare(([HOME, plain], files), ([HOME, selective], files)).status == 4
+    assert compare(([HOME, plain], files), ([HOME, plain, selective], files)).status == 0
+    assert compare(([HOME, selective], files), ([HOME, selective], files)).status == 0
+
+
 def test_a_requested_ip_loses_the_last_router(compare):
     files = {"app.yaml": [release(asking("192.0.2.240"))]}
     assert outcome(compare, ([HOME, bgp(), ROUTER], files), ([HOME, bgp()], files)) == (3, [("unannounced", "192.0.2.240", None)])

@@ -222,7 +222,7 @@ enum relevance backstop_relevance(struct backstop_rules *rules, const struct unr
     return IRRELEVANT;
 }
 
-/* As a key, or as the Helm parameter {name: service.loadBalancerClass, value: lan}. */
+/* The class can be a key, or the Helm parameter {name: service.loadBalancerClass, value: lan}. */
 static bool sets_a_class(const struct unread_value *v)
 {
     const char *key = strstr(v->path, "loadBalancerClass");
@@ -230,12 +230,21 @@ static bool sets_a_class(const struct unread_value *v)
     return str_eq(key, "loadBalancerClass") || str_eq(key, "loadBalancerClass/value");
 }
 
+/* `plan` looks for Services only in the enabled sections of objects and values. It finds none in a
+ * template or in source code, so a class there hides nothing. */
+static bool is_searched_for_services(const struct unread_value *v)
+{
+    return v->source->form != UNREAD_TEXT_FILE && v->context.disabled_sections == 0;
+}
+
 bool backstop_shows_skipped_service(struct backstop_rules *rules, const struct unread_value *v)
 {
     if (v->every_change_counts) /* a patch or a template of the configuration is no Service */
         return false;
-    /* Without --lb-class, `plan` skips a Service with a class, but the class may be ours. */
-    if (str_empty(rules->new->lb_class) && sets_a_class(v))
+    /* `plan` skips a Service with another class than --lb-class. That class may still be ours if
+     * the option is not set, or if it is a variable, as in `loadBalancerClass: ${CLASS}`. */
+    if (sets_a_class(v) && is_searched_for_services(v) &&
+        (str_empty(rules->new->lb_class) || strstr(v->text, "${") != NULL))
         return true;
     /* A Service has unread values if it has a placeholder, or another class than --lb-class. */
     return str_eq(v->kind, "Service") && has_pool_ip(rules, phrase_of(rules, v));

@@ -236,6 +236,20 @@ static bool loses_its_pools(const struct comparison *c, const char *name)
     return count > 0;
 }
 
+/* A Service that still requests a renamed pool loses its IP, although the IP remains in a pool. */
+static bool is_name_gone(const struct comparison *c, const char *name)
+{
+    if (snapshot_pool_find(c->old->cfg, name) == NULL ||
+        snapshot_pool_find(c->new->cfg, name) != NULL ||
+        unrendered_has_pool(c->new->unrendered, name))
+        return false;
+    for (size_t i = 0; i < c->after->request_count; i++) {
+        if (c->after->requests[i].is_pool && str_eq(c->after->requests[i].text, name))
+            return true;
+    }
+    return false;
+}
+
 static bool loses_gateway(const struct comparison *c, const struct pool *p)
 {
     for (size_t i = 0; p != NULL && i < p->prefix_count; i++) {
@@ -289,12 +303,62 @@ static bool may_have_ip_from(const struct comparison *c, const struct pool *p)
     return false;
 }
 
+static bool requests_ip_of(const struct comparison *c, const struct pool *p)
+{
+    for (size_t i = 0; i < c->before->request_count; i++) {
+        const struct requested all = requested_by(&c->before->requests[i]);
+
+        for (size_t k = 0; k < all.count; k++) {
+            if (pool_with(c->old, all.ips[k]) == p)
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool is_advertised_for_all_services(const struct pool *p)
+{
+    for (size_t i = 0; i < p->l2_count; i++) {
+        if (p->l2[i].adv->service_selectors.count == 0)
+            return true;
+    }
+    for (size_t i = 0; i < p->bgp_count; i++) {
+        if (p->bgp[i]->service_selectors.count == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Returns a pool of the source whose advertisements now all have serviceSelectors, or NULL. The
+ * labels of a chart's Service are not known. */
+static const struct pool *newly_selective_pool(const struct comparison *c)
+{
+    const struct snapshot *old = c->old->cfg;
+
+    for (size_t i = 0; i < old->pool_count; i++) {
+        const struct pool *p = &old->pools[i], *after = snapshot_pool_find(c->new->cfg, p->name);
+
+        if (after != NULL && is_advertised_for_all_services(p) &&
+            !is_advertised_for_all_services(after) &&
+            (may_have_ip_from(c, p) || requests_ip_of(c, p)))
+            return p;
+    }
+    return NULL;
+}
+
 static void add_doubt(const struct comparison *c, const char *why)
 {
     struct string_list *doubts = &c->diff->doubts;
 
     doubts->items[doubts->count++] = arena_printf(
         c->arena, "%s %s. Check which IP its Service has in the cluster.", c->after->name, why);
+}
+
+/* `p` may be NULL. */
+static void add_pool_doubt(const struct comparison *c, const struct pool *p, const char *harm)
+{
+    if (p != NULL)
+        add_doubt(c, arena_printf(c->arena, "may have an IP of pool %s, which %s", p->name, harm));
 }
 
 /* The IP of the source is not known, so it is certain to suffer only if all its pools do. */
@@ -321,12 +385,11 @@ static void compare_possible_pools(const struct comparison *c)
     else if (gone != NULL && !has_unharmed)
         add_change(c, (struct request_change){.outcome = REQUEST_POOL_GOES, .path = ""});
     else if (unannounced != NULL)
-        add_doubt(c,
-                  arena_printf(c->arena, "may have an IP of pool %s, which is no longer announced",
-                               unannounced->name));
+        add_pool_doubt(c, unannounced, "is no longer announced");
     else if (gone != NULL)
-        add_doubt(c, arena_printf(c->arena, "may have an IP of pool %s, which loses all its IPs",
-                                  gone->name));
+        add_pool_doubt(c, gone, "loses all its IPs");
+    else
+        add_pool_doubt(c, newly_selective_pool(c), "is now announced only for some Services");
 }
 
 static void compare_pools(const struct comparison *c)
@@ -338,7 +401,7 @@ static void compare_pools(const struct comparison *c)
     for (size_t i = 0; i < c->before->request_count; i++) {
         const struct value_request *r = &c->before->requests[i];
 
-        if (r->is_pool && loses_its_pools(c, r->text))
+        if (r->is_pool && (loses_its_pools(c, r->text) || is_name_gone(c, r->text)))
             add_change(c, (struct request_change){.outcome = REQUEST_POOL_GOES, .path = r->path});
         else if (r->is_pool && loses_gateway(c, snapshot_pool_find(c->old->cfg, r->text)))
             add_change(c, (struct request_change){.outcome = REQUEST_NO_GATEWAY, .path = r->path});
