@@ -72,6 +72,7 @@ fuzz_targets = {
   'heartbeat_question': [membership],
   'ra': [peering],
   'share': [peering],
+  'share_fsm': [peering],
   'rules_request': [rules_server],
   'manifest_json': [manifest],
   'kube_reflector': [kube],
