@@ -348,7 +348,7 @@ static struct mono verdicts_deadline(const struct heartbeat *h)
         if (node_is_out(n) && hears(h, n) && n->epoch < UINT32_MAX)
             deadline = mono_earlier(deadline, back_at(h, n));
     }
-    if (all_are_out(h))
+    if (all_are_out(h) && h->nodes[0].epoch < UINT32_MAX)
         deadline = mono_earlier(deadline, mono_add(h->restored, RESTORE_NS));
     return deadline;
 }
