@@ -86,6 +86,7 @@ PLAIN, SANITIZED = build("release", "pytest-programs"), build("asan", "pytest-pr
 KUBE, GO_PEERS = download("kubernetes", "etcd", "kube-1.34"), download("go-programs")
 UNIT = "--suite=unit --suite=fuzz"
 SIM = meson("sim", RELEASE, "--suite=sim", CORES, patience=100)
+FIXED_FUZZ = Suite("fuzz-fixed", ["tools/fuzz", "--fixed"], [ASAN], env={"ASAN_OPTIONS": "detect_stack_use_after_return=1"})
 LINT = pytest("lint", "lint", "ci", RELEASE, has_peers=False)
 
 
@@ -118,7 +119,7 @@ def ci() -> Target:
                    [pytest("install", "nodes", "ci", PLAIN, peers),
                     pytest("net", DAEMONS, EVERY_COMMIT + " and unsanitized and not timed", PLAIN)],
                    [offline("cli", COMMANDS + " docs tools", "ci and not timed", RELEASE, peers)],
-                   [meson("unit-asan", ASAN, UNIT + " --no-suite=long")]],
+                   [meson("unit-asan", ASAN, UNIT + " --no-suite=long")], [FIXED_FUZZ]],
                   [SIM, meson("unit-long", RELEASE, "--suite=long --no-suite=sim", CORES, patience=100), LINT], PREBUILT, timeout=3600)
 
 
@@ -136,7 +137,7 @@ def rest() -> Target:
                     pytest("net-tsan", "net", usual + " and threads", build("tsan", "src/steellb"))],
                    [whole("nodes"), whole("docs"), whole("image"), whole("web"), whole("deploy", workers=2)],
                    [offline("cli-asan", COMMANDS, usual + " and not unsanitized", SANITIZED)],
-                   [meson("unit", RELEASE, UNIT)], [meson("unit-asan", ASAN, UNIT + " --no-suite=long")]],
+                   [meson("unit", RELEASE, UNIT)], [meson("unit-asan", ASAN, UNIT + " --no-suite=long")], [FIXED_FUZZ]],
                   [SIM, meson("sim-asan", ASAN, "--suite=sim --no-suite=long", CORES, patience=100), LINT])
 
 

@@ -94,5 +94,5 @@ jobs:
           path: |
             build/test-logs
             build*/meson-logs
-            build-fuzz/findings
+            build-*/findings
           if-no-files-found: ignore

@@ -101,10 +101,11 @@ fuzz_targets = {
 }
 
 replay = static_library('replay', 'replay.c')
+fixed_entropy = declare_dependency(link_with: static_library('fixed_entropy', 'fixed_entropy.c'), link_args: '-Wl,--wrap=getentropy')
 foreach name, deps : fuzz_targets
   args = [meson.current_source_dir() / 'corpus' / name]
   if has_libfuzzer
-    program = executable('fuzz_' + name, 'fuzz_' + name + '.c', dependencies: deps, link_args: '-fsanitize=fuzzer')
+    program = executable('fuzz_' + name, 'fuzz_' + name + '.c', dependencies: [deps, fixed_entropy], link_args: '-fsanitize=fuzzer')
     args += '-runs=0'
   else
     program = executable('replay_' + name, 'fuzz_' + name + '.c', link_with: replay, dependencies: deps)
