@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.portability, pytest.mark.skipif(bool(netns.missing(("i
 FOUR = (*NODES, "ash")
 
 
-@pytest.mark.parametrize("commit", ["a522f3e0", "5d5c8abd", "6248495e", "3bb6b941", "1a29b0bf", "470165aa", "0ff5d004"])
+@pytest.mark.parametrize("commit", ["a522f3e0", "5d5c8abd", "6248495e", "3bb6b941", "1a29b0bf", "470165aa", "0ff5d004", "0474ee42"])
 def test_no_connection_breaks(net, commit):
     """Each batch is silent until its turn, so no node has learned its flows."""
     def batch():

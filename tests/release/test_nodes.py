@@ -230,7 +230,8 @@ def test_upgrade_by_the_chart(site, commit):
     assert "\ncommit " + commit in site.follow("Check the installed version")
 
 
-@pytest.mark.parametrize("commit", ["0ff5d004", "470165aa", "1a29b0bf", "3bb6b941", "6248495e", "5d5c8abd", "a522f3e0", "50a9457"])
+@pytest.mark.parametrize("commit", ["0474ee42", "0ff5d004", "470165aa", "1a29b0bf", "3bb6b941", "6248495e", "5d5c8abd", "a522f3e0",
+                                    "50a9457"])
 def test_upgrade_from_a_packaged_chart(site, commit):
     site.push(commit)
     chart = bundles.chart(site.folder, site.repository, earlier.VERSIONS[commit], source=earlier.deploy_of(commit) / "chart" / "steellb")
