@@ -156,13 +156,15 @@ def test_one_of_two_pools_is_no_longer_announced(compare, values, remaining, sta
     assert compare(([HOME, STATIC, l2()], files), ([HOME, STATIC, l2(ipAddressPools=[remaining])], files)).status == status
 
 
-def test_a_release_takes_its_request_from_another_config_map(compare):
+@pytest.mark.parametrize(("green", "status"), [(asking("192.0.2.242"), 4), (asking("203.0.113.4"), 4), (asking("${IP}"), 4), ({}, 4),
+                                               (asking("192.0.2.241", port=80), 0)])
+def test_a_release_takes_its_request_from_another_config_map(compare, green, status):
     def files(name):
-        maps = [config_map({"values.yaml": json.dumps(asking(ip))}) | {"metadata": {"name": color}}
-                for color, ip in (("blue", "192.0.2.241"), ("green", "192.0.2.242"))]
+        maps = [config_map({"values.yaml": json.dumps(values)}) | {"metadata": {"name": color}}
+                for color, values in (("blue", asking("192.0.2.241")), ("green", green))]
         return [HOME, l2()], {"app.yaml": [release(valuesFrom=[{"kind": "ConfigMap", "name": name}]), *maps]}
     result = compare(files("blue"), files("green"))
-    assert result.status == 4 and "HelmRelease network/ingress has a new request" in result.out
+    assert result.status == status and ("HelmRelease network/ingress has other requests" in result.out) == (status == 4)
 
 
 def test_a_requested_pool_is_renamed(compare):
@@ -170,6 +172,7 @@ def test_a_requested_pool_is_renamed(compare):
         return {"app.yaml": [release({"annotations": {"metallb.io/address-pool": name}})]}
     old, renamed = ([HOME, l2()], files("home")), [pool("new", "192.0.2.240-192.0.2.249"), l2()]
     assert outcome(compare, old, (renamed, files("home"))) == (3, [("pool-goes", None, None)])
+    assert outcome(compare, old, ([OTHER, *renamed], files("home"))) == (3, [("pool-goes", None, None)])
     assert outcome(compare, old, (renamed, files("new"))) == (4, [])
 
 

@@ -236,12 +236,16 @@ static bool loses_its_pools(const struct comparison *c, const char *name)
     return count > 0;
 }
 
-/* A Service that still requests a renamed pool loses its IP, although the IP remains in a pool. */
-static bool is_name_gone(const struct comparison *c, const char *name)
+/* A Service that still requests the old name of a pool loses its IP, although the IP remains in a
+ * pool. That also holds if another pool takes the name. */
+static bool is_renamed_away(const struct comparison *c, const char *name)
 {
-    if (snapshot_pool_find(c->old->cfg, name) == NULL ||
-        snapshot_pool_find(c->new->cfg, name) != NULL ||
-        unrendered_has_pool(c->new->unrendered, name))
+    const struct pool *before = snapshot_pool_find(c->old->cfg, name);
+    const struct pool *after = snapshot_pool_find(c->new->cfg, name);
+
+    if (before == NULL || unrendered_has_pool(c->new->unrendered, name))
+        return false;
+    if (after != NULL && (before->prefix_count == 0 || pools_overlap(before, after)))
         return false;
     for (size_t i = 0; i < c->after->request_count; i++) {
         if (c->after->requests[i].is_pool && str_eq(c->after->requests[i].text, name))
@@ -401,7 +405,7 @@ static void compare_pools(const struct comparison *c)
     for (size_t i = 0; i < c->before->request_count; i++) {
         const struct value_request *r = &c->before->requests[i];
 
-        if (r->is_pool && (loses_its_pools(c, r->text) || is_name_gone(c, r->text)))
+        if (r->is_pool && (loses_its_pools(c, r->text) || is_renamed_away(c, r->text)))
             add_change(c, (struct request_change){.outcome = REQUEST_POOL_GOES, .path = r->path});
         else if (r->is_pool && loses_gateway(c, snapshot_pool_find(c->old->cfg, r->text)))
             add_change(c, (struct request_change){.outcome = REQUEST_NO_GATEWAY, .path = r->path});
@@ -426,10 +430,24 @@ static void each_address(const struct comparison *c, const struct unrendered *u,
     }
 }
 
-/* The request need not be in changed text. `valuesFrom` can name another existing ConfigMap. */
-static bool may_replace_an_ip(const struct comparison *c, struct ip requested)
+static bool has_each_request_of(const struct unrendered *u, const struct unrendered *other)
 {
-    return c->before != NULL && c->before->has_load_balancer && !requests(c->before, requested);
+    CLEANUP(map_done) struct map texts = {0};
+
+    for (size_t i = 0; i < u->request_count; i++)
+        (void)map_put_str(&texts, u->requests[i].text, &u->requests[i]);
+    for (size_t i = 0; i < other->request_count; i++) {
+        if (map_find_str(&texts, other->requests[i].text) == NULL)
+            return false;
+    }
+    return true;
+}
+
+/* The backstop sees only changed text, but `valuesFrom` can name another existing ConfigMap. */
+static bool changes_its_requests(const struct comparison *c)
+{
+    return c->before != NULL && c->before->has_load_balancer &&
+           !(has_each_request_of(c->after, c->before) && has_each_request_of(c->before, c->after));
 }
 
 static void compare_requests(const struct comparison *c)
@@ -439,14 +457,9 @@ static void compare_requests(const struct comparison *c)
     each_address(c, c->before, compare_address);
     if (c->diff->count == count)
         compare_pools(c);
-    count = c->diff->count;
+    if (c->diff->count == count && changes_its_requests(c))
+        add_doubt(c, "has other requests than before, so its Service may get another IP");
     each_address(c, c->after, note_new_address);
-    for (size_t i = count; i < c->diff->count; i++) {
-        if (may_replace_an_ip(c, c->diff->changes[i].to)) {
-            add_doubt(c, "has a new request, so its Service may move to another IP");
-            break;
-        }
-    }
 }
 
 struct unrendered_diff unrendered_compare(const struct plan *old, const struct plan *new,
