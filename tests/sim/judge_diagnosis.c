@@ -25,6 +25,7 @@ static struct {
     bool awaits_rest;
     bool was_overdue[SERVICES];
     int64_t remote_at[SERVICES]; /* the last time that only remote nodes might announce it */
+    int64_t barred_at[SERVICES]; /* the last time that is_barred held */
     int64_t muted_at;            /* the last time that a speaker on the LAN lacked the API server */
     uint64_t random;             /* chooses among the reports that follow a step */
     int report_asks;             /* that are left for this step */
@@ -99,6 +100,23 @@ static bool was_remote(int service)
     return may_be_remote(service) || clock_now() < state.remote_at[service] + SETTLE_NS;
 }
 
+/* Without a Pod or an advertisement, no node announces it, so none probes it either. */
+static bool is_barred(int service)
+{
+    return facts()->endpoints[service].serving == 0 || api_at(OBJ_L2_ADVERTISEMENT, 0) == NULL;
+}
+
+/* Only probes show that clients do not hear a remote node. They begin when it announces, and again
+ * when the speaker that sends them stops or starts. */
+static bool have_remote_probes_just_begun(int service)
+{
+    int64_t since = state.barred_at[service];
+
+    for (int n = 0; n < cluster_shape()->nodes; n++)
+        since = later_of(since, state.now->nodes[n].changed_at);
+    return may_be_remote(service) && !is_barred(service) && clock_now() < since + NOTICE_NS;
+}
+
 /* The speakers need no probe to know that they announce nothing, or have no session. The result is
  * negative if the only step is of another kind. */
 static int64_t unannounced_bound(int pool)
@@ -161,7 +179,8 @@ static bool is_overdue(int service)
                !awaits_steering_report(&o);
     if (unannounced_bound(pool) >= 0 && o.unannounced_for >= unannounced_bound(pool))
         return true;
-    if (!have_probes_noticed(&o, pool) || clock_now() < state.muted_at + NOTICE_NS)
+    if (!have_probes_noticed(&o, pool) || have_remote_probes_just_begun(service) ||
+        clock_now() < state.muted_at + NOTICE_NS)
         return false;
     return !has_monitor_off(facts()->services[service].object) &&
            (pool < 0 || !has_monitor_off(facts()->pools[pool].object));
@@ -427,6 +446,8 @@ void diagnosis_look(const struct circumstances *c, bool is_at_rest)
 
         if (outage_of(i).down_for >= 0 && may_be_remote(i))
             state.remote_at[i] = clock_now();
+        if (outage_of(i).down_for >= 0 && is_barred(i))
+            state.barred_at[i] = clock_now();
         is_late = outage_of(i).down_for >= SETTLE_NS && is_overdue(i);
         is_due |= is_late && !state.was_overdue[i];
         state.was_overdue[i] = is_late;

@@ -21,6 +21,9 @@
  *               router returns a probe to its sender.         IP, and it is not called healthy.
  *               If only remote nodes may announce it, and     A note names the subnet. A remote
  *               for SETTLE_NS more, the longer bounds apply.  node is crowded.
+ *               It also has NOTICE_NS after its Pods or the
+ *               L2Advertisement have returned, or a speaker
+ *               has stopped or started.
  *               If a single step has left the IP without any  A note names the speaker, which has
  *               announcer, unannounced_bound applies.         started within START_NS.
  *               If its shared IP is on nodes without its
