@@ -279,6 +279,7 @@ foreach name, entry : {
   'l2/exclude': [l2],
   'l2/ndp_responder': [l2],
   'l2/ndp': [l2],
+  'l2/ndp_groups': [l2, declare_dependency(link_args: '-Wl,--wrap=socket,--wrap=setsockopt')],
   'l2/ndp_wire': [l2],
   'manifest/manifest_watch': [fake_clock, manifest],
   'manifest/manifest_json': [manifest],

@@ -221,6 +221,26 @@ static void a_stand_in_becomes_the_home_after_two_seconds(void **state)
     check_home("a", "oak"); /* the report counts only once */
 }
 
+/* The watch brings an older edit of the Service after our write, so the store has the old home. */
+static void a_late_watch_does_not_bring_the_old_home_back(void **state)
+{
+    struct world *w = with_home_at_oak(state);
+
+    report(w, "elm", INSTEAD_OF_OAK);
+    scene_await(w, "/services/a");
+    drop_report("elm");
+    world_service_meta(w, "a", AT("oak"), "{\"ports\":[{\"port\":81}]}");
+    scene_serve(w, 500);
+    check_home("a", "elm");
+    server_tell(); /* the report */
+    server_tell(); /* the edit */
+    world_loop(w);
+    assert_null(world_request(w, 0));
+    world_settle(w);
+    check_home("a", "elm");
+    assert_int_equal(w->service_puts, 2);
+}
+
 static void a_stand_in_waits_until_it_is_the_only_one(void **state)
 {
     struct world *w = with_home_at_oak(state);
@@ -327,6 +347,7 @@ int main(void)
         SCENE_TEST(homes_follow_the_pools_of_the_advertisement),
         SCENE_TEST(an_advertisement_that_is_created_again_starts_without_old_homes),
         SCENE_TEST(a_stand_in_becomes_the_home_after_two_seconds),
+        SCENE_TEST(a_late_watch_does_not_bring_the_old_home_back),
         SCENE_TEST(a_stand_in_waits_until_it_is_the_only_one),
         SCENE_TEST(another_announcer_becomes_the_home_only_of_a_deleted_node),
         SCENE_TEST(a_deleted_node_does_not_become_the_home),

@@ -734,8 +734,10 @@ static void groups_follow_the_interfaces_of_an_address(void **state)
     assert_true(ndps[1]->groups == 1 && ndps[2]->groups == 0);
     declare_on(f, "2001:db8::1", "eth2");
     assert_true(ndps[1]->groups == 0 && ndps[2]->groups == 1);
+    ndps[2]->rounds = MANY;                                              /* marks the old session */
     world.interfaces[0].generation = world.interfaces[1].generation = 9; /* created again */
     events(f);
+    assert_int_equal(ndps[2]->rounds, 1);
     assert_true(ndps[1]->groups == 0 && ndps[2]->groups == 1);
     declare(f, 1, "2001:db8::1");
     assert_true(ndps[1]->groups == 1 && ndps[2]->groups == 1);
