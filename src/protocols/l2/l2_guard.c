@@ -570,6 +570,8 @@ static void settle(struct guard *g, struct check *c, struct mono now)
         burst_address(g->l2->burst, c->ip, now);
     if (is_needless && (c->rule != NULL || c->was_silent))
         c->holds_round = false; /* the peers are back, and may own the IP */
+    if (is_needless && c->is_blind)
+        burst_cancel_address(g->l2->burst, c->ip); /* the same goes for the next rounds */
     if (address != NULL)
         release(g, c, address, now);
     else
