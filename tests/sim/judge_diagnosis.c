@@ -30,6 +30,7 @@ static struct {
     uint64_t random;             /* chooses among the reports that follow a step */
     int report_asks;             /* that are left for this step */
     int64_t evicted_at;          /* the last deletion of a ServiceL2Status */
+    int64_t peered_at;           /* the last change of a BGPPeer */
 } state = {.muted_at = LONG_AGO};
 
 static void count(enum applied what)
@@ -239,7 +240,7 @@ static bool awaits_first_session(const struct answers *a, int service, enum ip_f
         const struct process *p = cluster_process(n);
 
         if (p != NULL && !router_has_session_over(n, family) &&
-            clock_now() < p->started + FIRST_OPEN_NS)
+            clock_now() < later_of(p->started, state.peered_at) + FIRST_OPEN_NS)
             return true;
     }
     return false;
@@ -414,6 +415,8 @@ void diagnosis_on_change(const struct api_change *c)
 {
     if (c->last->kind == OBJ_SERVICE_L2_STATUS && c->after == NULL)
         state.evicted_at = clock_now();
+    if (c->last->kind == OBJ_BGP_PEER && c->after != NULL)
+        state.peered_at = clock_now();
     if (c->last->kind == OBJ_CONFIGURATION_STATE && state.report_asks > 0 &&
         random_below(&state.random, 3) == 0) {
         state.report_asks--;

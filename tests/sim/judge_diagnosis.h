@@ -70,7 +70,7 @@
 #define WRITE_NS MS(20)      /* until the status objects show a move, which takes five requests */
 #define CONFLICT_CHECK_NS MS(320) /* three probes for a conflict, and the reaction to an edit */
 #define UNSTEERED_NS MS(7020)     /* five looks of the speaker, a second apart, and its report */
-#define FIRST_OPEN_NS MS(520)     /* the delay of a new speaker's OPEN, and its start */
+#define FIRST_OPEN_NS MS(520)     /* the delay of a new session's OPEN, and its start */
 #define NOTICE_NS SECONDS(60)     /* --probe-interval, three probes and the report */
 #define NOTICE_SEVERAL_NS SECONDS(90) /* another node may have to probe it first */
 #define RESTART_NS_MAX SECONDS(10)    /* of a speaker in an ordinary rollout */
