@@ -101,7 +101,8 @@ fuzz_targets = {
 }
 
 replay = static_library('replay', 'replay.c')
-fixed_entropy = declare_dependency(link_with: static_library('fixed_entropy', 'fixed_entropy.c'), link_args: '-Wl,--wrap=getentropy')
+fixed_entropy = declare_dependency(link_with: static_library('fixed_entropy', 'fixed_entropy.c'),
+  link_args: '-Wl,--wrap=getentropy,--wrap=mkdtemp')
 foreach name, deps : fuzz_targets
   args = [meson.current_source_dir() / 'corpus' / name]
   if has_libfuzzer
