@@ -18,12 +18,12 @@ TOKEN = "made-up-token"
 
 
 class Server(api_server.Server):
-    """Answers the first `busy` requests for each path with 429. If `token` is set, requests must carry it."""
+    """Answers the first `busy` requests for each URL with 429. If `token` is set, requests must carry it."""
 
     def __init__(self, tls=None, busy=0, token=None):
         super().__init__(("127.0.0.1", 0), Handler)
         self.busy, self.token, self.authorizations = busy, token, set()
-        self.asked = {}  # {path: [time]}
+        self.asked = {}  # {path with its query: [time]}
         self.impersonated = set()  # [(header, value)] of each request
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
@@ -41,7 +41,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def do_GET(self):
-        server, path = self.server, self.path.split("?")[0]
+        server, path = self.server, self.path
         server.asked.setdefault(path, []).append(time.monotonic())
         server.authorizations.add(self.headers.get("Authorization"))
         server.impersonated.add(tuple(sorted((k.lower(), v) for k, v in self.headers.items() if k.lower().startswith("impersonate-"))))
