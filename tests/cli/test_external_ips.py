@@ -11,7 +11,8 @@ from test_causes import VIP, cluster, server  # noqa: F401
 def test_nobody_announces_it(cluster, ip):
     cluster.service(externalIPs=[VIP, ip])
     assert f"SteelLB does not announce {ip} in spec.externalIPs" in cluster.expect("healthy")
-    assert ip in cluster.ask("explain", "web").out
+    advice = " ".join(cluster.ask("explain", "web").out.split())
+    assert ip in advice and ("add it to an IPAddressPool, and then request it" in advice) == (ip != "192.0.2.241")
     status = cluster.ask("status")
     assert status.status == 0 and status.out.count("note: ") == 1 and ip in status.out
     by_ip = cluster.ask("explain", ip)

@@ -38,22 +38,28 @@ const char *external_ips_note(const struct plan *p, const struct object *service
     const struct string_list *listed = &service->service.external_ips;
     const char **names;
     size_t count = 0;
+    bool needs_pool = false;
     struct ip ip;
 
     if (listed->count == 0 || p->cfg == NULL || p->is_refused[OBJ_NODE])
         return NULL;
     names = arena_calloc(a, listed->count, sizeof(*names));
     for (size_t i = 0; i < listed->count; i++) {
-        if (ip_parse(&ip, listed->items[i]) &&
-            (scope == EXTERNAL_ALL || snapshot_pool_of(p->cfg, &ip, 1) == NULL) &&
-            !is_of_node(p, ip) && !is_of_service(p, ip))
+        bool has_pool;
+
+        if (!ip_parse(&ip, listed->items[i]) || is_of_node(p, ip) || is_of_service(p, ip))
+            continue;
+        has_pool = snapshot_pool_of(p->cfg, &ip, 1) != NULL;
+        if (scope == EXTERNAL_ALL || !has_pool)
             names[count++] = listed->items[i];
+        needs_pool = needs_pool || !has_pool;
     }
     if (count == 0)
         return NULL;
+    /* A Service that requests an IP outside the pools loses the one that it has. */
     return arena_printf(
         a,
         "SteelLB does not announce %s in spec.externalIPs. Unless your network routes such an IP to the nodes, "
-        "request it from a pool with the annotation metallb.io/" ANNOTATION_IPS " instead",
-        problem_names(names, count, a));
+        "%srequest it with the annotation metallb.io/" ANNOTATION_IPS " instead",
+        problem_names(names, count, a), needs_pool ? "add it to an IPAddressPool, and then " : "");
 }
