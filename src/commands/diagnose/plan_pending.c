@@ -6,6 +6,7 @@
 #include "model/selector.h"
 
 #define SHARING_KEY "the annotation metallb.io/" ANNOTATION_SHARING
+#define ANY_BACKENDS ANNOTATION_SHARE ": " SHARE_ANY_BACKENDS
 
 struct refusal {
     const struct view *view;
@@ -44,6 +45,11 @@ static const struct service_port *common_port(const struct service *s, const str
     return NULL;
 }
 
+static bool has_refused_ip(const struct refusal *r, const struct ipam_service *s)
+{
+    return ips_have(s->verdict.addrs, s->verdict.addr_count, r->why->addrs[0]);
+}
+
 /* The allocator checks the sharing keys first, but no key helps if a port collides. */
 static const struct problem *port_collision(const struct refusal *r)
 {
@@ -52,9 +58,8 @@ static const struct problem *port_collision(const struct refusal *r)
     for (size_t i = 0; i < p->count; i++) {
         const struct ipam_service *s = &p->allocations[i];
         const struct service_port *port =
-            ips_have(s->verdict.addrs, s->verdict.addr_count, r->why->addrs[0])
-                ? common_port(&r->view->service->service, &s->service->service)
-                : NULL;
+            has_refused_ip(r, s) ? common_port(&r->view->service->service, &s->service->service)
+                                 : NULL;
 
         if (port != NULL)
             return said(
@@ -67,9 +72,34 @@ static const struct problem *port_collision(const struct refusal *r)
     return NULL;
 }
 
+static bool is_key_enough(const struct refusal *r)
+{
+    const struct plan *p = r->view->plan;
+
+    for (size_t i = 0; i < p->count; i++) {
+        const struct ipam_service *s = &p->allocations[i];
+
+        if (has_refused_ip(r, s) &&
+            !ipam_backends_can_share(r->view->service, s->service, r->arena))
+            return false;
+    }
+    return true;
+}
+
+static const char *sharing_remedy(const struct refusal *r)
+{
+    if (r->why->rule == IPAM_SHARING_BACKENDS_DIFFER)
+        return "set externalTrafficPolicy: Cluster on both Services, or the annotation " ANY_BACKENDS;
+    if (is_key_enough(r))
+        return "give both Services the same value of " SHARING_KEY ", or request another IP";
+    return "give both Services the same value of " SHARING_KEY
+           ", and also externalTrafficPolicy: Cluster or the annotation " ANY_BACKENDS
+           "; or request another IP";
+}
+
 static const struct problem *not_shared(const struct refusal *r)
 {
-    const char *other = r->why->names.items[0], *obstacle = "", *next = NULL;
+    const char *other = r->why->names.items[0], *obstacle = "";
     const struct problem *collision = port_collision(r);
     struct arena *a = r->arena;
 
@@ -87,15 +117,10 @@ static const struct problem *not_shared(const struct refusal *r)
         break;
     case IPAM_SHARING_BACKENDS_DIFFER:
         obstacle = "which has the same sharing key, but another externalTrafficPolicy or selector";
-        next =
-            "set externalTrafficPolicy: Cluster on both Services, or the annotation " ANNOTATION_SHARE
-            ": " SHARE_ANY_BACKENDS;
         break;
     }
     return said(r, arena_printf(a, "%s is in use by %s, %s", addresses_of(r), other, obstacle),
-                next != NULL ? next
-                             : "give both Services the same value of " SHARING_KEY
-                               ", or request another IP");
+                sharing_remedy(r));
 }
 
 static const struct problem *out_of_scope(const struct refusal *r, const struct pool *p)

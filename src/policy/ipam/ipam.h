@@ -22,6 +22,11 @@ enum { STATUS_MAX_ADDRS = 16 };
 
 bool ips_have(const struct ip *ips, size_t count, struct ip ip);
 
+/* Whether the traffic policies and selectors of two Services let them share an address, provided
+ * that they have the same sharing key and different ports. */
+bool ipam_backends_can_share(const struct object *service, const struct object *other,
+                             struct arena *a);
+
 /* Why a request was refused, as data. ipam_reason_text converts it to a message, MetalLB's where
  * there is one. */
 enum ipam_code {

@@ -284,6 +284,18 @@ void claim_init(struct claim *ret, const struct snapshot *cfg, const struct obje
 
 /* --- queries of ipam.h --- */
 
+static bool asks_for_any_backends(const struct object *service)
+{
+    return str_eq(label_find(&service->meta.annotations, ANNOTATION_SHARE), SHARE_ANY_BACKENDS);
+}
+
+bool ipam_backends_can_share(const struct object *service, const struct object *other,
+                             struct arena *a)
+{
+    return str_eq(backend_key(&service->service, a), backend_key(&other->service, a)) ||
+           (asks_for_any_backends(service) && asks_for_any_backends(other));
+}
+
 bool ips_have(const struct ip *ips, size_t count, struct ip ip)
 {
     for (size_t i = 0; i < count; i++) {
