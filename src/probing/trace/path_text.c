@@ -55,11 +55,9 @@ static const struct problem *dropped(const struct path_evidence *e, const struct
                        e->is_restricted ? "loadBalancerSourceRanges, " : "");
     if (s->probes[FATE_PASSED] > 0)
         return PROBLEM(a, NODE_DROPS_SOME, node);
-    if (s->filters_probes) /* clients may come in on another interface, and fail for another reason
-                            */
-        return PROBLEM(
-            a, PROBES_FILTERED, node,
-            e->is_bgp ? "" : ", or list only one interface of that subnet in the L2Advertisement");
+    /* Clients may come in on another interface, and fail for another reason. */
+    if (s->filters_probes)
+        return PROBLEM(a, PROBES_FILTERED, node);
     return PROBLEM(a, NODE_DROPS, node, ip_format(e->target.ip).s,
                    is_v4 ? "" : " and incoming ICMPv6 (Neighbor Discovery)",
                    e->target.keeps_source

@@ -129,6 +129,7 @@ static void two_interfaces_in_one_subnet(void **state)
     expect(CAUSE_NOT_PROBED, "Check that the firewall of that node");
     oak->filters_probes = true;
     expect(CAUSE_NOT_PROBED, "rp_filter drops them, and a firewall may also do so");
+    expect(CAUSE_NOT_PROBED, "INTERFACE.rp_filter=2 for each interface");
     clients(0, 5, 5);
     expect(CAUSE_SILENT, "rp_filter drops them, and a firewall may also do so");
     oak->is_filtered = true;
