@@ -41,6 +41,7 @@ def test_all_nodes_have_the_exclusion_label(empty, mode):
     exclude(empty)
     [note] = notes(empty)
     assert note.startswith("no node may announce pool home") and LABEL in note and "speaker.ignoreExcludeLB: true" in note
+    assert "machine.nodeLabels" in note
     empty.api.objects["pods", NAMESPACE, "speaker-elm"]["spec"]["containers"][0]["args"] = ["--ignore-exclude-lb"]
     assert notes(empty) == []
 

@@ -88,7 +88,7 @@ const char *pool_note_excluded(const struct plan *p, struct arena *a)
     return note(
         p, is_excluded,
         "all selected nodes have the label node.kubernetes.io/exclude-from-external-load-balancers; "
-        "remove the label, or set the chart value speaker.ignoreExcludeLB: true",
+        "remove the label (on Talos, from machine.nodeLabels), or set the chart value speaker.ignoreExcludeLB: true",
         a);
 }
 

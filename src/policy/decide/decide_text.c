@@ -141,7 +141,7 @@ static const struct {
                                   "see the node's network plugin"},
     [STEP_EXCLUDED] =
         {"with the label " EXCLUDE_LABEL, "carries the label " EXCLUDE_LABEL,
-         "remove the label, or set the chart value speaker.ignoreExcludeLB: true, which is the flag --ignore-exclude-lb"},
+         "remove the label (on Talos, from machine.nodeLabels), or set the chart value speaker.ignoreExcludeLB: true, which is the flag --ignore-exclude-lb"},
     [STEP_INTERFACE_DOWN] = {"whose link towards the address has no carrier",
                              "has no carrier on its link towards the address",
                              "see the node's cable, switch port or bond"},
