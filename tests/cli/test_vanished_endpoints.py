@@ -24,7 +24,8 @@ def hop_test(cluster, problem, passed):
                    finding={"problem": [problem, cluster.owner], "tried": 64, "passed": passed, "edges": edges})
 
 
-@pytest.mark.parametrize(("passed", "is_named"), [(30, True), (3, False)], ids=["its share is lost", "a rate limit"])
+@pytest.mark.parametrize(("passed", "is_named"), [(30, True), (3, False), (60, False)],
+                         ids=["its share is lost", "a rate limit", "the proxy does not choose it"])
 def test_one_of_two_endpoints_gets_nothing(cluster, passed, is_named):
     local_service(cluster, [cluster.owner] * 2)
     hop_test(cluster, "node-drops-some", passed)

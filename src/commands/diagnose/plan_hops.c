@@ -133,11 +133,15 @@ static struct unreached unreached_by(const struct finding *f, const struct path_
 }
 
 /* Whether those endpoints explain what the node loses. A rate limit would also cut the share of
- * the other ones. */
+ * the other ones. If much less than their share is lost, the proxy just does not choose them, as
+ * with session affinity or topology hints. */
 static bool explains_loss(const struct unreached *u, const struct path_edge *proxy)
 {
-    return u->forwarded >= proxy->passed &&
-           2 * (size_t)proxy->passed * u->total >= proxy->tried * (u->total - u->count);
+    const size_t passed = proxy->passed, lost = proxy->tried - proxy->passed;
+
+    return u->forwarded >= passed &&
+           2 * passed * u->total >= proxy->tried * (u->total - u->count) &&
+           2 * lost * u->total >= proxy->tried * u->count;
 }
 
 /* A node whose hand-written endpoints are all gone looks like one that drops every packet. Its own
