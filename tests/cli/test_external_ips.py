@@ -19,6 +19,15 @@ def test_nobody_announces_it(cluster, ip):
     assert by_ip.status == 2 and "default/web lists it in spec.externalIPs" in by_ip.err
 
 
+@pytest.mark.parametrize(("spec", "step"), [
+    ({"loadBalancerIP": VIP}, "remove spec.loadBalancerIP and request it"),
+    ({"clusterIPs": ["198.18.0.9", "2001:db8:9::9"], "ipFamilyPolicy": "PreferDualStack"}, "together with an IP of the other family")])
+def test_the_advice_leads_to_a_valid_request(cluster, spec, step):
+    cluster.service(externalIPs=["192.0.2.241"], **spec)
+    advice = " ".join(cluster.ask("explain", "web").out.split())
+    assert step in advice and "replaces the Service's present IP" in advice
+
+
 @pytest.mark.parametrize("owner", ["InternalIP", "ExternalIP", "interface", "Service"])
 def test_somebody_has_it(cluster, owner):
     ip = "198.51.100.7"

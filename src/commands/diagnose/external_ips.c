@@ -32,6 +32,16 @@ static bool is_of_service(const struct plan *p, struct ip ip)
     return false;
 }
 
+/* The allocator refuses an incomplete request, and the Service then loses the IP that it has. */
+static const char *how_to_request(const struct service *s, bool needs_pool, struct arena *a)
+{
+    return arena_printf(a, "%s%srequest it%s with the annotation metallb.io/" ANNOTATION_IPS,
+                        needs_pool ? "add it to an IPAddressPool, and then " : "",
+                        str_empty(s->load_balancer_ip) ? "" : "remove spec.loadBalancerIP and ",
+                        s->cluster_ips.count > 1 ? ", together with an IP of the other family,"
+                                                 : "");
+}
+
 const char *external_ips_note(const struct plan *p, const struct object *service,
                               enum external_scope scope, struct arena *a)
 {
@@ -56,10 +66,9 @@ const char *external_ips_note(const struct plan *p, const struct object *service
     }
     if (count == 0)
         return NULL;
-    /* A Service that requests an IP outside the pools loses the one that it has. */
     return arena_printf(
         a,
         "SteelLB does not announce %s in spec.externalIPs. Unless your network routes such an IP to the nodes, "
-        "%srequest it with the annotation metallb.io/" ANNOTATION_IPS " instead",
-        problem_names(names, count, a), needs_pool ? "add it to an IPAddressPool, and then " : "");
+        "%s. It then replaces the Service's present IP",
+        problem_names(names, count, a), how_to_request(&service->service, needs_pool, a));
 }
