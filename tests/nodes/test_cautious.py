@@ -105,6 +105,10 @@ def test_the_speakers_leave_the_nodes_and_the_network_alone(cautious, traffic):
     assert (nodes_with_net_admin(cautious), nodes_with_tables(cautious), kinds_seen(traffic)) == (set(), set(), set())
 
 
+def test_status_names_the_value_that_turned_forwarding_off(cautious):
+    until(lambda: "speaker.netAdmin" in cautious.kubectl("steellb", "status"), PATIENCE, "the speakers have reported")
+
+
 def test_the_ip_fails_over(cautious):
     lab = cautious
     until(lambda: web.ask(lab, WEB), PATIENCE, "an answer")

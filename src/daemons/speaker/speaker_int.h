@@ -350,7 +350,7 @@ void node_flows_set_endpoints(struct speaker *sp, const struct speaker_service *
 /* --- shared IPs and balanced Services: speaker_sharing.c, speaker_balancing.c --- */
 
 #define SPEAKER_NO_FORWARDING                                                                      \
-    "connection forwarding is off; see the chart value speaker.forwardConnections"
+    "connection forwarding is off; see the chart values speaker.forwardConnections and speaker.netAdmin"
 enum { LOOKS_BEFORE_REPORT = 5 }; /* a new peer is verified by then */
 
 struct relay_share;
