@@ -114,7 +114,8 @@ def test_the_address_moves_once_and_returns_late(site):
     cause = f"node {owner} does not answer other nodes by ARP in 198.18.0.0/15"
     site.processes[successor].until_log("event=addressMoved", cause)
     path = site.processes[successor].socket_path
-    assert cause in steellb("status", "--control-socket", path).stdout
+    status = " ".join(steellb("status", "--control-socket", path).stdout.split())
+    assert cause in status and "allow them and restart its speaker" in status
     assert f"{owner} fails the probes of other nodes" in steellb("status", "history", "--control-socket", path).stdout
     explained = steellb("explain", "web", "-v", "-f", site.folder.path, "--control-socket", path).stdout
     assert f"{VIP} by {successor} on Layer 2" in explained and cause in explained
