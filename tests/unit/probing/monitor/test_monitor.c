@@ -496,10 +496,10 @@ static void a_returned_port_may_be_the_open_one(void **state)
 {
     struct fixture *f = *state;
 
-    for (uint16_t open = PORT; open <= PORT + 1; open++) {
+    for (int open = PORT; open <= PORT + 1; open++) {
         add_router(f);
         f->second_port = PORT + 1;
-        f->hosts[ELM].port = f->hosts[ELM].returns_port = open;
+        f->hosts[ELM].port = f->hosts[ELM].returns_port = (uint16_t)open;
         f->hosts[ELM].refuses_others = true;
         put(f, FAR, NULL, true);
         pass(f, 120000);
