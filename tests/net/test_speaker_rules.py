@@ -99,6 +99,7 @@ def test_a_diversion_is_requested_with_the_failover_and_counted_when_the_kernel_
         pair.put({f"s{i}": f"198.18.64.{i}" for i in range(1, 9)})
         pair.start("--avoid-dead-nodes", "--fast-detect=100msx5")
         pair.until_status(lambda s: 0 < len(s["announcing"]) < 8, "a share of the IPs")
+        pair.until_status(lambda s: any(m["node"] == "elm" and m["fast"] for m in s["members"]), "the heartbeats of elm")
         writer = rules_process(pair.processes["oak"].pid)
         os.kill(writer, signal.SIGSTOP)
         try:
