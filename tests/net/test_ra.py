@@ -82,6 +82,8 @@ def wire(net):
     for ns in ("node", "peer"):
         net.add_ns(ns)
         without_dad(net, ns)
+    # The solicitations of the kernel look like ours.
+    net.run("node", "sysctl", "-qw", "net.ipv6.conf.default.router_solicitations=0")
     net.veth("node", "eth0", "peer", "eth0")
     for ns in ("node", "peer"):
         net.link_local(ns, "eth0")
