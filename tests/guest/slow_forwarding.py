@@ -1,9 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Connection forwarding with bonds, VLANs and the fq qdisc. tests/plugins/test_guest.py runs this file."""
+import contextlib
+import re
 import socket
 import subprocess
 
 from lab import lan
+from lab.earlier import program_of
+from lab.folder import binary
 from lab.forwarding import Site, broken
 from lab.netns import until
 from lab.second_link import DESK, FAR, SecondLink, unheard
@@ -51,13 +55,24 @@ def test_a_gateway_on_a_vlan(net):
         assert (unheard(listening), broken(talking, 10000)) == (0, 0)
 
 
-def test_connections_survive_with_the_fq_qdisc(net):
+@contextlib.contextmanager
+def site_with_fq(net):
     """Any program can make the kernel stamp received packets. fq would take the stamp of a copy for its departure time."""
     subprocess.run(["modprobe", "sch_fq"], check=True)
     with Site(net, NODES) as site, socket.socket(type=socket.SOCK_DGRAM) as stamps:
         stamps.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMP, 1)
         for name in NODES:
             net.run(name, "tc", "qdisc", "replace", "dev", "eth0", "root", "fq")
+        yield site, stamps
+
+
+def tables_for_fq(net, name):
+    """The first line of each, with its handle."""
+    return re.findall(r"(?m)^table netdev .*", net.run(name, "nft", "--handle", "list", "ruleset", "netdev"))
+
+
+def test_connections_survive_with_the_fq_qdisc(net):
+    with site_with_fq(net) as (site, stamps):
         site.start()
         site.until_active()
         connections = site.open_through("oak")
@@ -68,3 +83,36 @@ def test_connections_survive_with_the_fq_qdisc(net):
         stamps.close()
         net.run("elm", "tc", "qdisc", "del", "dev", "eth0", "root")
         until(lambda: broken(connections) == 0 and "netdev" not in net.run("elm", "nft", "list", "tables"), 60, "its removal", step=1)
+
+
+def test_a_saved_ruleset_adds_no_second_table_for_fq(net):
+    """Two such tables would drop every forwarded packet. Traffic must not make the speaker rewrite the table, either."""
+    with site_with_fq(net) as (site, _):
+        site.start()
+        site.until_active()
+        connections, [table] = site.open_through("oak"), tables_for_fq(net, "elm")
+        site.steer("elm")
+        net.run("elm", "nft", "-f", "-", stdin=net.run("elm", "nft", "list", "ruleset", "netdev"))
+        assert tables_for_fq(net, "elm") == [table]
+        assert broken(connections, 10000) == 0
+        site.until_status("elm", lambda s: all(link["packets"]["forwarded"] for link in s["links"]))
+        assert tables_for_fq(net, "elm") == [table]
+
+
+def test_an_upgrade_and_its_rollback_with_the_fq_qdisc(net):
+    """The earlier release ends the name of its table with a space, which the documented removal cannot type."""
+    earlier = str(program_of("0474ee42"))
+    with site_with_fq(net) as (site, _):
+        site.start(program=earlier)
+        site.until_active()
+        connections = site.open_through("oak")
+        site.steer("elm")
+        for program in binary(), earlier:
+            site.kill("elm")
+            site.start("elm", program=program)
+            site.until_active()
+            assert broken(connections, 10000) == 0
+            assert len(tables_for_fq(net, "elm")) == 1
+        site.kill("elm")
+        net.run("elm", "sh", "-ec", "nft delete $(nft list tables netdev)")
+        assert tables_for_fq(net, "elm") == []

@@ -240,6 +240,7 @@ struct replacement {
     uint32_t flags; /* of the table */
     nft_fill_fn fill;
     const void *arg;
+    bool has_plain_name;
 };
 
 static void fill_replacement(struct nft_batch *b, const void *arg)
@@ -253,6 +254,7 @@ static void fill_replacement(struct nft_batch *b, const void *arg)
     b->table = owned.s;
     delete_table(b, r->flags);
     if (r->fill != NULL) {
+        b->table = r->has_plain_name ? table : owned.s;
         add_table(b, r->flags);
         r->fill(b, r->arg);
     }
@@ -273,8 +275,9 @@ int nft_change_table(struct mnl_socket *nl, const char *table, uint8_t family, n
 int nft_replace_owned_table(struct mnl_socket *nl, const char *table, uint8_t family,
                             nft_fill_fn fill, const void *arg)
 {
-    return nft_change_table(nl, table, family, fill_replacement,
-                            &(struct replacement){NFT_TABLE_F_OWNER, fill, arg});
+    return nft_change_table(
+        nl, table, family, fill_replacement,
+        &(struct replacement){.flags = NFT_TABLE_F_OWNER, .fill = fill, .arg = arg});
 }
 
 int nft_replace_table(struct mnl_socket *nl, const char *table, uint8_t family, nft_fill_fn fill,
@@ -291,7 +294,15 @@ int nft_replace_unowned_table(struct mnl_socket *nl, const char *table, uint8_t 
                               nft_fill_fn fill, const void *arg)
 {
     return nft_change_table(nl, table, family, fill_replacement,
-                            &(struct replacement){0, fill, arg});
+                            &(struct replacement){.fill = fill, .arg = arg});
+}
+
+int nft_replace_plain_table(struct mnl_socket *nl, const char *table, uint8_t family,
+                            nft_fill_fn fill, const void *arg)
+{
+    return nft_change_table(
+        nl, table, family, fill_replacement,
+        &(struct replacement){.fill = fill, .arg = arg, .has_plain_name = true});
 }
 
 int nft_take_over_table(struct mnl_socket *nl, const char *table, uint8_t family)
@@ -313,7 +324,7 @@ int nft_try_table(struct mnl_socket *nl, const char *table, uint8_t family, nft_
     CLEANUP(nft_batch_done) struct nft_batch b = {.table = table, .family = family};
 
     put_edge(&b, NFNL_MSG_BATCH_BEGIN);
-    fill_replacement(&b, &(struct replacement){0, fill, arg});
+    fill_replacement(&b, &(struct replacement){.fill = fill, .arg = arg});
     return netlink_exchange(nl, &b.w, NULL, NULL);
 }
 

@@ -94,6 +94,11 @@ int nft_replace_owned_table(struct mnl_socket *nl, const char *table, uint8_t fa
 int nft_replace_unowned_table(struct mnl_socket *nl, const char *table, uint8_t family,
                               nft_fill_fn fill, const void *arg);
 
+/* Like nft_replace_unowned_table, but the name in the kernel is `table` itself. A saved ruleset
+ * then loads into the same table, and nft can delete it. */
+int nft_replace_plain_table(struct mnl_socket *nl, const char *table, uint8_t family,
+                            nft_fill_fn fill, const void *arg);
+
 /* Deletes the table. If another socket owns it, this waits up to a second: the rules process of a
  * killed predecessor ends a moment after its parent. 0 or -errno. */
 int nft_take_over_table(struct mnl_socket *nl, const char *table, uint8_t family);

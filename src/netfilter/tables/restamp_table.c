@@ -80,6 +80,13 @@ static bool has_chain(struct mnl_socket *nl, const char *table)
     return nft_query(nl, &b, NULL, NULL) == 0;
 }
 
+/* Earlier releases gave the table the name of an owned one. That table must go, because two chains
+ * on one interface clear each other's mark, and resend a packet until the kernel drops it. */
+static bool is_up_to_date(struct mnl_socket *nl, const char *table, bool is_needed)
+{
+    return is_needed == has_chain(nl, table) && !has_chain(nl, nft_owned_name(table).s);
+}
+
 /* Whether the kernel is Linux 5.17 or 5.18. There, "fwd" on the egress hook pushes the Ethernet
  * header twice, which can crash the kernel. */
 static bool has_faulty_kernel(void)
@@ -95,9 +102,9 @@ int restamp_table_update(struct mnl_socket *nl, const char *table, const char *i
     bool is_needed = false;
 
     /* If the qdiscs cannot be listed, the table stays as it is until the next call. */
-    if (find_fq(&is_needed) < 0 || is_needed == has_chain(nl, table))
+    if (find_fq(&is_needed) < 0 || is_up_to_date(nl, table, is_needed))
         return 0;
     if (is_needed && has_faulty_kernel())
         return -EOPNOTSUPP;
-    return nft_replace_unowned_table(nl, table, NFPROTO_NETDEV, is_needed ? fill : NULL, interface);
+    return nft_replace_plain_table(nl, table, NFPROTO_NETDEV, is_needed ? fill : NULL, interface);
 }
