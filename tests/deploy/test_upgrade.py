@@ -91,11 +91,15 @@ def test_a_chosen_image_stays(where, commit, new):
 @pytest.mark.portability
 @pytest.mark.parametrize("where", ["helm-3"], indirect=True)
 def test_an_installed_image_is_not_taken_for_a_mirror_of_metallb(where, new):
+    """5d5c8abd is the last release that installs an image with such a name."""
+    def image():
+        return speaker(objects(run("helm", "get", "manifest", "metallb", "--namespace", NAMESPACE, **where)))["image"]
+
     values = merged(CHOSEN, {"image": {"repository": "registry.example/mine"}, "speaker": {"image": {"repository": "mirror/speaker"}}})
-    helm("install", deploy_of(COMMITS[-1]) / "chart" / "steellb", values, **where)
+    helm("install", deploy_of("5d5c8abd") / "chart" / "steellb", values, **where)
+    assert image().startswith("mirror/speaker:")
     helm("upgrade", new, values, **where)
-    made = objects(run("helm", "get", "manifest", "metallb", "--namespace", NAMESPACE, **where))
-    assert speaker(made)["image"] == "mirror/speaker:" + VERSION
+    assert image() == "mirror/speaker:" + VERSION
 
 
 @pytest.mark.parametrize("where", HELMS, indirect=True)
