@@ -161,6 +161,18 @@ struct frame {
 static void transmit(int from, const uint8_t *bytes, size_t len);
 static void on_frame(void *arg);
 
+static bool link_carries(int host, const uint8_t *frame)
+{
+    return network_host(host)->family_frames_lost[ethertype_of(frame) == ETH_P_IPV6] == 0 &&
+           network_is_attached(host) &&
+           network_host(host)->frames_lost == network_host(host)->services_lost;
+}
+
+static bool has_frames(int host, const uint8_t *frame)
+{
+    return link_carries(host, frame) && !network_is_remote(host);
+}
+
 static struct frame *frame_new(int from, const uint8_t *bytes, size_t len)
 {
     struct frame *f = xmalloc(sizeof(*f) + len);
@@ -231,7 +243,8 @@ static struct syn syn_of(const struct frame *f)
     return s;
 }
 
-/* The reply to a routed probe goes straight to its node. Probes ignore checksums. */
+/* The reply to a routed probe goes straight to its node, or through the router if this host is
+ * remote. Probes ignore checksums. */
 static void accept_syn(int host, const struct frame *f, struct syn s)
 {
     const size_t address_len = s.to.family == IP_V4 ? 4 : 16;
@@ -254,7 +267,7 @@ static void accept_syn(int host, const struct frame *f, struct syn s)
         memcpy(reply, network_host(f->origin)->mac, MAC_LEN);
         wire_address(s.to)->is_probed = true;
     }
-    transmit(host, reply, f->len);
+    transmit(network_is_remote(host) ? HOST_ROUTER : host, reply, f->len);
 }
 
 /* Without a route of a node, the packet leaves by the default route. */
@@ -285,13 +298,6 @@ static void handle_syn(int host, const struct frame *f)
         accept_syn(host, f, s);
 }
 
-static bool has_frames(int host, const uint8_t *frame)
-{
-    return network_host(host)->family_frames_lost[ethertype_of(frame) == ETH_P_IPV6] == 0 &&
-           network_is_attached(host) && !network_is_remote(host) &&
-           network_host(host)->frames_lost == network_host(host)->services_lost;
-}
-
 static bool is_on_lan(const struct socket *s)
 {
     return s->type == SOCKET_FRAMES && s->ifindex == IFINDEX_LAN && !network_is_remote(s->host);
@@ -318,6 +324,7 @@ static void on_frame(void *arg)
     CLEANUP(xfreep) struct frame *f = arg;
     struct ip target = target_of(f->bytes, f->len), claim = claim_of(f->bytes, f->len);
     bool is_for_all = (f->bytes[0] & 1) != 0;
+    const bool is_routed = f->origin != f->from; /* it also reaches a remote node */
 
     if (claim.family != IP_NONE && is_for_all) {
         struct address *a = wire_address(claim);
@@ -329,7 +336,7 @@ static void on_frame(void *arg)
         a->claimed |= NODE_BIT(f->from);
     }
     for (int host = 0; host <= HOST_ROUTER; host++) {
-        if (host != f->from && has_frames(host, f->bytes) &&
+        if (host != f->from && (is_routed ? link_carries : has_frames)(host, f->bytes) &&
             (is_for_all || memcmp(f->bytes, network_host(host)->mac, MAC_LEN) == 0))
             deliver(host, f, target);
     }
