@@ -365,7 +365,7 @@ class Traffic:
 
     def check(self, moves):
         """No new connection is lost. When an address moves, the one that is open is cut: the next node does not know it."""
-        assert self.answered and self.lost == []
+        assert self.answered and self.lost == [], self.lost
         assert max(collections.Counter(address for address, _ in self.cut).values(), default=0) <= moves, self.cut
 
     def _run(self, s, address):
