@@ -246,6 +246,17 @@ static bool awaits_first_session(const struct answers *a, int service, enum ip_f
     return false;
 }
 
+/* A speaker cannot hear what the network does to its own frames, so a probe needs a second one. */
+static bool lacks_prober(const struct answers *a, int service, const struct outage *o)
+{
+    int speakers = 0;
+
+    for (int n = 0; n < cluster_shape()->nodes; n++)
+        speakers += cluster_process(n) != NULL;
+    return speakers == 1 && (o->unannounced_for <= 0 || may_be_remote(service)) && !is_calm() &&
+           str_eq(json_text_at(summary_of(a, service), "state"), "untested");
+}
+
 static void check_outage(const struct answers *a, int service)
 {
     const struct outage o = outage_of(service);
@@ -263,6 +274,8 @@ static void check_outage(const struct answers *a, int service)
     if (has_replacement_just_started() && has_note(a, service, "is being replaced"))
         return;
     if (o.ip.family != IP_NONE && awaits_first_session(a, service, o.ip.family))
+        return;
+    if (o.ip.family != IP_NONE && lacks_prober(a, service, &o))
         return;
     if (was_remote(service) && has_note(a, service, "subnet"))
         return;

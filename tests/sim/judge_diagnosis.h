@@ -18,7 +18,9 @@
  *               after a single step, or NOTICE_SEVERAL_NS.    has never answered a probe, and a
  *               The last bound also applies to an IP that is  note says that probes fail; no
  *               only routed, and starts again when the        session has the family of a routed
- *               router returns a probe to its sender.         IP, and it is not called healthy.
+ *               router returns a probe to its sender.         IP, and it is not called healthy;
+ *                                                             the only running speaker announces
+ *                                                             it, and it is called untested.
  *               If only remote nodes may announce it, and     A note names the subnet. A remote
  *               for SETTLE_NS more, the longer bounds apply.  node is crowded.
  *               It also has NOTICE_NS after its Pods or the
