@@ -23,12 +23,13 @@ static void check_announced(bool is_announced)
     assert_string_equal(router_has(), is_announced ? ROUTE : "");
 }
 
-/* The watch misses the changes since fake_server.is_slow was set. */
+/* The watch misses the changes since fake_server.is_slow was set. The pause before a list is
+ * random, and up to 3.2 s after a second expiry. */
 static void list_again(void)
 {
     server_expire();
     fake_server.is_slow = false;
-    speaker_pass(3000);
+    speaker_pass(3300);
 }
 
 static void a_successor_uses_the_remaining_endpoints(void)
