@@ -10,6 +10,7 @@ from lab.earlier import program_of
 from lab.folder import binary
 from lab.forwarding import Site, broken
 from lab.netns import until
+from lab.objects import endpoints, service
 from lab.second_link import DESK, FAR, SecondLink, unheard
 
 SO_TIMESTAMP = 29
@@ -97,6 +98,23 @@ def test_a_saved_ruleset_adds_no_second_table_for_fq(net):
         assert broken(connections, 10000) == 0
         site.until_status("elm", lambda s: all(link["packets"]["forwarded"] for link in s["links"]))
         assert tables_for_fq(net, "elm") == [table]
+
+
+def test_a_former_class_leaves_no_second_table_for_fq(net):
+    """The name of a table depends on the load balancer class."""
+    with site_with_fq(net) as (site, _):
+        former = service("former", loadBalancerClass="example.com/former")
+        site.api.put("services", {**former, "status": {"loadBalancer": {"ingress": [{"ip": "198.18.64.99"}]}}})
+        site.api.put("endpointslices", endpoints("former", list(NODES)))
+        site.start(flags=["--forward-connections", "--lb-class=example.com/former"])
+        until(lambda: tables_for_fq(net, "elm"), 60, "the former table", step=1)
+        site.kill()
+        site.start()
+        site.until_active()
+        connections = site.open_through("oak")
+        site.steer("elm")
+        assert broken(connections, 10000) == 0
+        assert len(tables_for_fq(net, "elm")) == 1
 
 
 def test_an_upgrade_and_its_rollback_with_the_fq_qdisc(net):

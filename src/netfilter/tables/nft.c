@@ -236,11 +236,24 @@ static void delete_table(struct nft_batch *b, uint32_t flags)
     nft_begin(b, NFT_MSG_DELTABLE, 0);
 }
 
+void nft_add_table(struct nft_batch *b)
+{
+    add_table(b, 0);
+}
+
+void nft_delete_table(struct nft_batch *b, const char *table)
+{
+    const char *selected = b->table;
+
+    b->table = table;
+    delete_table(b, 0);
+    b->table = selected;
+}
+
 struct replacement {
     uint32_t flags; /* of the table */
     nft_fill_fn fill;
     const void *arg;
-    bool has_plain_name;
 };
 
 static void fill_replacement(struct nft_batch *b, const void *arg)
@@ -254,7 +267,6 @@ static void fill_replacement(struct nft_batch *b, const void *arg)
     b->table = owned.s;
     delete_table(b, r->flags);
     if (r->fill != NULL) {
-        b->table = r->has_plain_name ? table : owned.s;
         add_table(b, r->flags);
         r->fill(b, r->arg);
     }
@@ -275,9 +287,8 @@ int nft_change_table(struct mnl_socket *nl, const char *table, uint8_t family, n
 int nft_replace_owned_table(struct mnl_socket *nl, const char *table, uint8_t family,
                             nft_fill_fn fill, const void *arg)
 {
-    return nft_change_table(
-        nl, table, family, fill_replacement,
-        &(struct replacement){.flags = NFT_TABLE_F_OWNER, .fill = fill, .arg = arg});
+    return nft_change_table(nl, table, family, fill_replacement,
+                            &(struct replacement){NFT_TABLE_F_OWNER, fill, arg});
 }
 
 int nft_replace_table(struct mnl_socket *nl, const char *table, uint8_t family, nft_fill_fn fill,
@@ -294,15 +305,7 @@ int nft_replace_unowned_table(struct mnl_socket *nl, const char *table, uint8_t 
                               nft_fill_fn fill, const void *arg)
 {
     return nft_change_table(nl, table, family, fill_replacement,
-                            &(struct replacement){.fill = fill, .arg = arg});
-}
-
-int nft_replace_plain_table(struct mnl_socket *nl, const char *table, uint8_t family,
-                            nft_fill_fn fill, const void *arg)
-{
-    return nft_change_table(
-        nl, table, family, fill_replacement,
-        &(struct replacement){.fill = fill, .arg = arg, .has_plain_name = true});
+                            &(struct replacement){0, fill, arg});
 }
 
 int nft_take_over_table(struct mnl_socket *nl, const char *table, uint8_t family)
@@ -324,7 +327,7 @@ int nft_try_table(struct mnl_socket *nl, const char *table, uint8_t family, nft_
     CLEANUP(nft_batch_done) struct nft_batch b = {.table = table, .family = family};
 
     put_edge(&b, NFNL_MSG_BATCH_BEGIN);
-    fill_replacement(&b, &(struct replacement){.fill = fill, .arg = arg});
+    fill_replacement(&b, &(struct replacement){0, fill, arg});
     return netlink_exchange(nl, &b.w, NULL, NULL);
 }
 

@@ -31,6 +31,11 @@ void nft_put_u64(struct nft_batch *b, uint16_t type, uint64_t v);
 void nft_put_text(struct nft_batch *b, uint16_t type, const char *text);
 void nft_put_value(struct nft_batch *b, uint16_t type, const void *bytes, size_t len);
 
+/* Adds the table of the batch, without an owner and under exactly that name. */
+void nft_add_table(struct nft_batch *b);
+/* Deletes the table without an owner that has exactly this name, if it exists. */
+void nft_delete_table(struct nft_batch *b, const char *table);
+
 /* These also select the chain for the following rules. */
 void nft_add_chain(struct nft_batch *b, const char *name);
 void nft_add_base_chain(struct nft_batch *b, const char *name, const char *type, uint32_t hook,
@@ -93,11 +98,6 @@ int nft_replace_owned_table(struct mnl_socket *nl, const char *table, uint8_t fa
 /* Like nft_replace_table, but the table has no owner, so it outlives the process. */
 int nft_replace_unowned_table(struct mnl_socket *nl, const char *table, uint8_t family,
                               nft_fill_fn fill, const void *arg);
-
-/* Like nft_replace_unowned_table, but the name in the kernel is `table` itself. A saved ruleset
- * then loads into the same table, and nft can delete it. */
-int nft_replace_plain_table(struct mnl_socket *nl, const char *table, uint8_t family,
-                            nft_fill_fn fill, const void *arg);
 
 /* Deletes the table. If another socket owns it, this waits up to a second: the rules process of a
  * killed predecessor ends a moment after its parent. 0 or -errno. */

@@ -90,7 +90,7 @@ struct relay_name relay_table_name(const char *owner, const char *interface)
 {
     struct relay_name name;
 
-    (void)snprintf(name.s, sizeof(name.s), "steellb_relay_%08x",
+    (void)snprintf(name.s, sizeof(name.s), RELAY_TABLE_PREFIX "%08x",
                    (uint32_t)hash_text(hash_text(HASH_START, owner), interface));
     return name;
 }

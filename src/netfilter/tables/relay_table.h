@@ -19,6 +19,8 @@ struct mnl_socket;
 #define RELAY_SEARCHES "searches"
 #define RELAY_RESULTS "results"
 
+#define RELAY_TABLE_PREFIX "steellb_relay_"
+
 struct relay_name {
     char s[32];
 };

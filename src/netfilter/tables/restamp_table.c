@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <linux/if_ether.h>
 #include <linux/netfilter.h>
+#include <linux/netfilter/nfnetlink.h>
 #include <linux/rtnetlink.h>
 #include <string.h>
 #include <sys/utsname.h>
@@ -17,13 +18,19 @@
 
 enum { EGRESS_HOOK = 1 };        /* NF_NETDEV_EGRESS, which older headers lack */
 enum { SECOND_PASS = 0x534c42 }; /* the packet's mark between the two passes */
+enum { TABLES_MAX = 8 };         /* the next call deletes any further ones */
+
+static bool is_text(struct rd value, const char *text)
+{
+    return value.left == strlen(text) + 1 && memcmp(value.pos, text, value.left) == 0;
+}
 
 static void on_qdisc(void *arg, const struct nlmsghdr *message)
 {
     const struct rd kind = attribute_find(netlink_payload(message, sizeof(struct tcmsg)), TCA_KIND);
     bool *has_fq = arg;
 
-    *has_fq |= kind.left == sizeof("fq") && memcmp(kind.pos, "fq", kind.left) == 0;
+    *has_fq |= is_text(kind, "fq");
 }
 
 /* Finds out whether any interface has the fq qdisc. All of them count, because the link may be a
@@ -58,7 +65,7 @@ static void put_resend(struct nft_batch *b, uint16_t ether_type, uint32_t ttl_at
     nft_end(b);
 }
 
-static void fill(struct nft_batch *b, const void *interface)
+static void put_chain(struct nft_batch *b, const char *interface)
 {
     nft_add_device_chain(b, CHAIN, EGRESS_HOOK, interface);
     nft_load_meta(b, NFT_KEY, NFT_META_MARK);
@@ -70,21 +77,61 @@ static void fill(struct nft_batch *b, const void *interface)
     put_resend(b, ETH_P_IPV6, 7);
 }
 
-/* Whether the table still has its chain, which the kernel deletes together with the interface. */
-static bool has_chain(struct mnl_socket *nl, const char *table)
-{
-    struct nft_batch b = {.table = table, .family = NFPROTO_NETDEV};
+/* What an interface needs, and the tables whose chain is attached to it. */
+struct survey {
+    const char *interface;
+    bool has_fq;
+    struct nft_name tables[TABLES_MAX];
+    size_t count;
+};
 
-    nft_begin(&b, NFT_MSG_GETCHAIN, 0);
-    nft_put_text(&b, NFTA_CHAIN_NAME, CHAIN);
-    return nft_query(nl, &b, NULL, NULL) == 0;
+static void on_chain(void *arg, const struct nlmsghdr *message)
+{
+    const struct rd chain = nft_attributes(message);
+    const struct rd hook = attribute_find(chain, NFTA_CHAIN_HOOK);
+    struct rd table = attribute_find(chain, NFTA_CHAIN_TABLE);
+    struct survey *s = arg;
+    struct nft_name name = {0};
+
+    if (s->count == TABLES_MAX || table.left >= sizeof(name.s))
+        return;
+    rd_copy(&table, name.s, table.left);
+    if (strncmp(name.s, RELAY_TABLE_PREFIX, strlen(RELAY_TABLE_PREFIX)) == 0 &&
+        is_text(attribute_find(hook, NFTA_HOOK_DEV), s->interface))
+        s->tables[s->count++] = name;
 }
 
-/* Earlier releases gave the table the name of an owned one. That table must go, because two chains
- * on one interface clear each other's mark, and resend a packet until the kernel drops it. */
-static bool is_up_to_date(struct mnl_socket *nl, const char *table, bool is_needed)
+/* Goes by the interface, because a table's name also depends on the load balancer class, and
+ * because some kernels keep a chain whose interface was deleted. */
+static int find_tables(struct mnl_socket *nl, struct survey *s)
 {
-    return is_needed == has_chain(nl, table) && !has_chain(nl, nft_owned_name(table).s);
+    struct nft_batch b = {.family = NFPROTO_NETDEV};
+    const struct nfgenmsg head = {.nfgen_family = NFPROTO_NETDEV};
+
+    netlink_begin(&b.w, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETCHAIN, NLM_F_DUMP, &head,
+                  sizeof(head));
+    return nft_query(nl, &b, on_chain, s);
+}
+
+/* One table serves all speakers of a node. Two would clear each other's mark, and resend a packet
+ * until the kernel drops it. Earlier releases ended the name with a space, so that nft cannot
+ * delete their table, and a saved ruleset adds a second one. */
+static bool is_up_to_date(const struct survey *s)
+{
+    return s->has_fq ? s->count == 1 && strchr(s->tables[0].s, ' ') == NULL : s->count == 0;
+}
+
+static void replace_tables(struct nft_batch *b, const void *arg)
+{
+    const struct survey *s = arg;
+
+    for (size_t i = 0; i < s->count; i++)
+        nft_delete_table(b, s->tables[i].s);
+    nft_delete_table(b, b->table); /* it may have lost its interface */
+    if (s->has_fq) {
+        nft_add_table(b);
+        put_chain(b, s->interface);
+    }
 }
 
 /* Whether the kernel is Linux 5.17 or 5.18. There, "fwd" on the egress hook pushes the Ethernet
@@ -99,12 +146,12 @@ static bool has_faulty_kernel(void)
 
 int restamp_table_update(struct mnl_socket *nl, const char *table, const char *interface)
 {
-    bool is_needed = false;
+    struct survey s = {.interface = interface};
 
-    /* If the qdiscs cannot be listed, the table stays as it is until the next call. */
-    if (find_fq(&is_needed) < 0 || is_up_to_date(nl, table, is_needed))
+    /* If qdiscs or chains cannot be listed, the tables stay as they are until the next call. */
+    if (find_fq(&s.has_fq) < 0 || find_tables(nl, &s) < 0 || is_up_to_date(&s))
         return 0;
-    if (is_needed && has_faulty_kernel())
+    if (s.has_fq && has_faulty_kernel())
         return -EOPNOTSUPP;
-    return nft_replace_plain_table(nl, table, NFPROTO_NETDEV, is_needed ? fill : NULL, interface);
+    return nft_change_table(nl, table, NFPROTO_NETDEV, replace_tables, &s);
 }

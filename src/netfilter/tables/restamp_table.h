@@ -13,6 +13,6 @@
 
 struct mnl_socket;
 
-/* Creates or deletes the table as needed. Returns 0, or -errno if the kernel cannot have it, as
- * before Linux 5.19. */
+/* Leaves the interface with one such table if the host uses fq, and otherwise with none. A new one
+ * is named `table`. Returns 0, or -errno if the kernel cannot have it, as before Linux 5.19. */
 int restamp_table_update(struct mnl_socket *nl, const char *table, const char *interface);
