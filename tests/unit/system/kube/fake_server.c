@@ -63,6 +63,7 @@ static struct {
     struct kube_call *calls;
     struct kube_fetch *fetches; /* not processed yet */
     json_t *told;               /* the texts of Events by their names */
+    json_t *missed; /* by collection: [type, object] of each change since its watch was cancelled */
 } server;
 
 /* --- objects and watches --- */
@@ -80,12 +81,17 @@ static char *collection_of(const char *path, bool all)
     return copy;
 }
 
-static bool is_shown(const struct kube_call *c, const char *path)
+static bool is_in(const char *collection, const char *path)
 {
     CLEANUP(xfreep) char *here = collection_of(path, false);
     CLEANUP(xfreep) char *everywhere = collection_of(path, true);
 
-    return strcmp(c->collection, here) == 0 || strcmp(c->collection, everywhere) == 0;
+    return strcmp(collection, here) == 0 || strcmp(collection, everywhere) == 0;
+}
+
+static bool is_shown(const struct kube_call *c, const char *path)
+{
+    return is_in(c->collection, path);
 }
 
 static void say(const struct kube_call *c, const char *type, const json_t *object)
@@ -99,6 +105,14 @@ static void say(const struct kube_call *c, const char *type, const json_t *objec
 /* A handler may cancel its call, and start others. */
 static void tell_all(const struct change *change)
 {
+    const char *collection;
+    json_t *missed;
+
+    json_object_foreach(server.missed, collection, missed)
+    {
+        if (is_in(collection, change->path))
+            json_array_append_new(missed, json_pack("[s, O]", change->type, change->object));
+    }
     for (struct kube_call *c = server.calls, *next; c != NULL; c = next) {
         next = c->next;
         if (c->has_begun && c->since < change->number && is_shown(c, change->path))
@@ -241,6 +255,20 @@ static void refuse(struct kube_call *c, unsigned code, const char *reason)
     call_free(c);
 }
 
+/* A client cancels a watch that has been silent for minutes, and resumes it after a pause. */
+static void catch_up(const struct kube_call *c)
+{
+    json_t *missed = json_incref(json_object_get(server.missed, c->collection));
+
+    json_object_del(server.missed, c->collection);
+    for (size_t i = 0; c->is_watch && !c->wants_objects && i < json_array_size(missed); i++) {
+        const json_t *change = json_array_get(missed, i);
+
+        say(c, json_string_value(json_array_get(change, 0)), json_array_get(change, 1));
+    }
+    json_decref(missed);
+}
+
 static void begin(struct kube_call *c)
 {
     const struct kube_response answer = {.status = 200, .retry_after_ns = -1, .warning = ""};
@@ -259,6 +287,7 @@ static void begin(struct kube_call *c)
         return;
     }
     c->handlers->head(c->arg, &answer);
+    catch_up(c);
     if (!c->is_watch) {
         list(c);
         return;
@@ -292,6 +321,10 @@ struct kube_call *kube_call_start(struct kube_client *c, const struct kube_reque
 
 void kube_call_cancel(struct kube_call *call)
 {
+    if (server.missed == NULL)
+        server.missed = json_object();
+    if (call->has_begun)
+        json_object_set_new(server.missed, call->collection, json_array());
     call_free(call);
 }
 
@@ -506,6 +539,7 @@ void server_reset(void)
 {
     json_decref(server.objects);
     json_decref(server.told);
+    json_decref(server.missed);
     while (server.news_count > 0)
         server_lose_last();
     free(server.news);
