@@ -105,6 +105,18 @@ def test_it_connects_without_exec(desk, kubectl):
     assert any("did not run" in hop["text"] for hop in desk.ask("explain", "web", "-o", "json").json["hops"])
 
 
+def test_probes_that_are_turned_off_are_no_failure(desk):
+    for name in IPS:
+        desk.cluster.report(name, probeIntervalMs=0)
+    desk.kubectl("echo 'steellb probe: the speaker says: probes are turned off by --probe-interval=0' >&2; exit 2")
+    desk.listen()
+    done = desk.ask("explain", "web")
+    assert done.returncode == 0 and "did not run, because probes are turned off (speaker.probeInterval)" in done.stdout
+    assert "failed" not in done.stdout
+    desk.kubectl("exec /bin/sleep 60")
+    assert "which may be down" in desk.ask("explain", "web").stdout
+
+
 def drop_at_oak(desk):
     """oak announces a Local Service, and elm reports that oak drops its packets. Returns that finding."""
     found = {"address": VIP, "port": 80, "cause": "silent", "text": "RESULT", "tried": 8, "passed": 0,

@@ -618,6 +618,20 @@ static bool may_fail(const struct testing *t, const struct finding *f)
            t->at->not_from_here != NULL;
 }
 
+/* Says why the speaker on `node` has not tested the hops. A timeout is named even if probes are
+ * off, because it can be the only sign of a dead node. */
+static const char *why_no_hops(const struct testing *t, const char *node,
+                               const struct err *probe_error)
+{
+    const struct speaker_report *report = node_reports_of(&t->plan->reports, node);
+    const struct err *e = t->exec_error->code != 0 ? t->exec_error : probe_error;
+
+    if (report != NULL && report->probe_interval_ms == 0 && t->exec->late.count == 0)
+        return "probes are turned off (speaker.probeInterval)";
+    return arena_printf(t->arena, "`kubectl exec` failed: %s",
+                        e->code != 0 ? err_text(e) : "no speaker gave a result");
+}
+
 /* The tests that need no speaker. `probe` is CAUSE_NOT_PROBED unless that has run. */
 static void test_alone(const struct testing *t, size_t service, const struct finding *probe,
                        const char *why)
@@ -633,10 +647,8 @@ static void test_alone(const struct testing *t, size_t service, const struct fin
 
     if (t->target_count == 0 || !may_connect())
         return;
-    text_printf(
-        &line,
-        "The %s and the connections to the Pods did not run, because `kubectl exec` failed: ",
-        has_probe ? "hop test" : "probes from a node, the hop test");
+    text_printf(&line, "The %s and the connections to the Pods did not run, because ",
+                has_probe ? "hop test" : "probes from a node, the hop test");
     text_add_one_line(&line, why);
     t->steps->skipped = arena_strdup(t->arena, text_str(&line));
     plan_step_add(t->steps, "hop", MARK_UNKNOWN, "%s", t->steps->skipped);
@@ -672,10 +684,7 @@ void explain_hops(struct plan_steps *h, const struct plan *plan, size_t service,
     choose_ports(&t, f, unused);
     nodes[1] = second_prober(&t, service, nodes[0]);
     if ((code != 0 && code != -ENETUNREACH && code != -EIO) || !test_hops(&hops, &t, nodes, NULL)) {
-        test_alone(&t, service, f,
-                   exec_error.code != 0 ? err_text(&exec_error)
-                   : code != 0          ? err_text(probe_error)
-                                        : "no speaker gave a result");
+        test_alone(&t, service, f, why_no_hops(&t, nodes[0], probe_error));
         return;
     }
     if (may_connect()) {
