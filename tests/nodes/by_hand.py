@@ -6,6 +6,8 @@
 
 It has kubectl and helm. The nodes have the image registry.example/steellb of the release build, which is not installed yet:
 docs/install.md says how. A client outside the cluster: ip netns exec $CLIENT curl http://192.0.2.240/
+
+The first run compiles the newest Kubernetes. With KUBERNETES=prebuilt, it downloads an older one instead, which is much faster.
 """
 import os
 import pathlib
