@@ -15,7 +15,7 @@ static struct pool_gateways_question question_of(const struct announcer *a)
 
 static void check_gateways(struct announcer *a)
 {
-    CLEANUP(arena_freep) struct arena *old_arena = a->gateway_arena;
+    struct arena *old_arena = a->gateway_arena;
     const struct pool_gateways_question q = question_of(a);
     const struct gateway_faults old = a->gateway_faults;
     bool has_changed;
@@ -37,6 +37,7 @@ static void check_gateways(struct announcer *a)
     }
     if (has_changed && a->feed->gateway_fault != NULL)
         a->feed->gateway_fault(a->feed->arg, NULL);
+    arena_free(old_arena);
 }
 
 static void on_check_due(void *arg)
