@@ -7,6 +7,7 @@ import subprocess
 import pytest
 import yaml
 
+from lab import sanitizers
 from manifests import l2, pool, service
 
 pytestmark = [pytest.mark.unsanitized, pytest.mark.ci, pytest.mark.linux]
@@ -56,8 +57,9 @@ def a_long_name(_):
 
 
 @pytest.mark.parametrize("files", [source_code, dashboards, a_large_data_file, a_long_key, a_long_name])
-def test_unchanged_files_take_little_memory(compare, files):
-    assert compare(files, MEMORY_MAX)[0] == 0
+def test_unchanged_files_take_little_memory(binary, compare, files):
+    """A sanitizer reserves terabytes of address space, so such a build only checks how the inputs are read."""
+    assert compare(files, "unlimited" if sanitizers.is_instrumented(binary) else MEMORY_MAX)[0] == 0
 
 
 @pytest.mark.parametrize("request_", ['"vip": "198.18.0.1"', '"loadBalancerIP": "${WEB}"'])
