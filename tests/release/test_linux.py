@@ -234,7 +234,8 @@ def test_unit_tests(checkout, arch, tmp_path):
 
     def failure(test):
         """Empty if every planned case has run and passed."""
-        env = {**test["env"], "CROWD_NODES": "100", "QEMU_LD_PREFIX": str(tree), "QEMU_SET_ENV": f"LD_PRELOAD={preloaded}"}
+        env = {**test["env"], "CROWD_NODES": "100", "QEMU_LD_PREFIX": str(tree),
+               "QEMU_SET_ENV": f"LD_PRELOAD={preloaded}:{unwinder}"}
         told = (done := releases.run(build, test["cmd"][0], *static.emulator(arch), test["cmd"][1], **env)).stdout
         planned = sum(map(int, re.findall(r"(?m)^1\.\.(\d+)", told)))
         failed = re.findall(r"(?m)^not ok \d+ - (\w+)", told)
@@ -246,6 +247,7 @@ def test_unit_tests(checkout, arch, tmp_path):
     tree, preloaded = static.tree(arch), tmp_path / "preloaded.so"
     output(static.tool(arch, "gcc"), "-shared", "-fPIC", "-nostdlib", *arch.c_args, f"-I{tree}/usr/include",
            f"-I{tree}/usr/include/{arch.triplet}", ROOT / "tests/release/without_min_ttl.c", "-o", preloaded)
+    unwinder = output(static.tool(arch, "gcc"), "-print-file-name=libgcc_s.so.1").strip()  # the tree lacks it
     build = checkout / f"build-linux-{arch.name}"
     built()
     tests = [t for t in json.loads(output("meson", "introspect", "--tests", build)) if t["cmd"][0].endswith("/run-tap")]

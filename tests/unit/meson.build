@@ -31,7 +31,7 @@ foreach file : ['announce/node', 'bfd/fake_bfd_socket', 'bgp/bgp_fsm_script', 'b
     'l2/fake_responders', 'gossip/gossip_sim', 'heartbeat/heartbeat_sim', 'net/fake_addr_filter', 'net/fake_clock',
     'net/fake_interfaces', 'net/fake_packet', 'net/fake_privileges', 'rules/fake_return_path', 'net/fake_tcp', 'peering/bench',
     'conntrack/conntrack_lab', 'relay/model_conntrack', 'relay/model_events', 'relay/model_speakers', 'relay/model_traffic',
-    'relay/model_exceptions', 'relay/model_history',
+    'relay/model_exceptions', 'relay/model_history', 'net/fake_netlink_bus',
     'peering/bgp_stage', 'peering/fake_ra_socket', 'probe/fake_hosts', 'membership/fake_kernel_probes',
     'speaker/bench', 'speaker/owner_sim', 'speaker/router', 'speaker/scene']
   path = folder_of[file.split('/')[0]] / file.split('/')[1] + '.c'
@@ -70,6 +70,7 @@ relay_model = [whole['relay/model_conntrack'], whole['relay/model_events'], whol
 
 wrapped_netlink = declare_dependency(link_args:
   '-Wl,--wrap=mnl_socket_sendto,--wrap=mnl_socket_recvfrom,--wrap=mnl_socket_get_fd')
+any_netlink_bus = [whole['net/fake_netlink_bus'], declare_dependency(link_args: '-Wl,--wrap=mnl_socket_open2')]
 conntrack_lab = [whole['conntrack/conntrack_lab'],
   declare_dependency(link_args: '-Wl,--wrap=mnl_socket_sendto,--wrap=mnl_socket_recvfrom')]
 wrapped_conntrack = declare_dependency(link_args: ['-Wl,--wrap=netlink_exchange,--wrap=routes_ask,--wrap=poll',
@@ -340,10 +341,10 @@ foreach name, entry : {
   'net/tcp': [net],
   'net/uplinks': [net],
   'tables/address_table': [wrapped_netlink, tables],
-  'conntrack/conntrack': [wrapped_netlink, conntrack],
+  'conntrack/conntrack': [wrapped_netlink, any_netlink_bus, conntrack],
   'conntrack/give_back': [conntrack_lab, conntrack],
   'conntrack/handoff_kernel': [conntrack_lab, conntrack],
-  'conntrack/held_sweep': [wrapped_conntrack, conntrack],
+  'conntrack/held_sweep': [wrapped_conntrack, any_netlink_bus, conntrack],
   'conntrack/picked_up': [conntrack_lab, conntrack],
   'tables/restamp_table': [wrapped_netlink, tables],
   'rules/rules_process': [fake_clock, rules],

@@ -114,7 +114,7 @@ static struct object *make_service(struct fixture *f, uint64_t *rng, const char 
     s->ip_families = fixture_words(f, PICK(rng, "IPv4", "IPv4 IPv6"));
     s->publish_not_ready_addresses = one_in(rng, 2);
     s->health_check_node_port = (uint16_t)(30000 * random_below(rng, 2));
-    s->port_count = one_in(rng, 30) ? DECIDE_PORTS_MAX + 2 : 1 + random_below(rng, 2);
+    s->port_count = one_in(rng, 30) ? DECIDE_PORTS_MAX + 2 : 1 + (size_t)random_below(rng, 2);
     s->ports = arena_calloc(f->arena, s->port_count, sizeof(*s->ports));
     for (size_t i = 0; i < s->port_count; i++) {
         const bool is_last = i + 1 == s->port_count;
@@ -139,7 +139,7 @@ static const struct object *make_slice(struct fixture *f, uint64_t *rng)
     o->meta.namespace = "default";
     o->meta.name = "slice";
     o->slice.address_type = is_v6 ? "IPv6" : "IPv4";
-    o->slice.endpoint_count = random_below(rng, 5);
+    o->slice.endpoint_count = (size_t)random_below(rng, 5);
     o->slice.endpoints = arena_calloc(f->arena, o->slice.endpoint_count, sizeof(struct endpoint));
     for (size_t i = 0; i < o->slice.endpoint_count; i++) {
         struct endpoint *e = &o->slice.endpoints[i];

@@ -236,8 +236,8 @@ static int datagram_socket_of(size_t i)
 /* A socket filter stands for a firewall that lets only TCP into the first node. */
 static void is_blocked_only_while_no_datagram_arrives(void **state)
 {
-    struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
-    const struct sock_fprog filter = {1, &drop};
+    struct sock_filter verdict = BPF_STMT(BPF_RET | BPF_K, 0);
+    const struct sock_fprog filter = {1, &verdict};
     struct fixture f;
     int fd;
 
@@ -254,7 +254,8 @@ static void is_blocked_only_while_no_datagram_arrives(void **state)
     UNTIL(&f, gossip_session_is_blocked(f.nodes[0].session));
     assert_false(gossip_session_is_blocked(f.nodes[1].session));
 
-    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_DETACH_FILTER, &(int){0}, sizeof(int)), 0);
+    verdict.k = UINT32_MAX; /* accepts all; qemu-user cannot detach a filter */
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)), 0);
     UNTIL(&f, !gossip_session_is_blocked(f.nodes[0].session));
     assert_true(all_see(&f, 0x3));
     tear_down(&f);

@@ -29,7 +29,7 @@ static struct cluster *cluster_new(uint64_t seed, size_t most_nodes)
     struct cluster *c = xcalloc(1, sizeof(*c));
 
     c->random = seed;
-    c->count = 2 + random_below(&c->random, most_nodes - 1);
+    c->count = 2 + (size_t)random_below(&c->random, most_nodes - 1);
     for (size_t i = 0; i < c->count; i++) {
         (void)snprintf(c->names[i], sizeof(c->names[i]), "n%u-%03u", (uint16_t)seed, (uint8_t)i);
         c->nodes[i] = (struct bucket_node){
@@ -84,7 +84,7 @@ static void failures_move_no_bucket_of_a_healthy_node(void **state)
     (void)state;
     for (uint64_t seed = 0; seed < SEEDS; seed++) {
         CLEANUP(xfreep) struct cluster *c = cluster_new(seed, 12);
-        const size_t first = random_below(&c->random, c->count);
+        const size_t first = (size_t)random_below(&c->random, c->count);
 
         for (size_t n = 0; n < c->count; n++) {
             const size_t failed = (first + n) % c->count;
