@@ -35,7 +35,8 @@ def meson():
     tree = static.unpacked("oldest", [*pinned.read(ROOT / "tests/release/oldest_pins.txt"), *usual])
     python, package, libraries = conda.install(releases.OLDEST_PYTHON), pypi.install("meson==0.61.2"), tree / "usr/lib" / AMD64.triplet
     env = {"CC": f"gcc-11 --sysroot={glibc} -B{glibc}/usr/lib64 -isystem{tree}/usr/include/{AMD64.triplet}", "PYTHONPATH": str(package),
-           "PKG_CONFIG_LIBDIR": f"{libraries}/pkgconfig", "PKG_CONFIG_SYSROOT_DIR": str(tree), "LDFLAGS": f"-L{libraries}",
+           "PKG_CONFIG_LIBDIR": f"{libraries}/pkgconfig", "PKG_CONFIG_SYSROOT_DIR": str(tree),
+           "LDFLAGS": f"-L{libraries} -static-libgcc",  # this machine's libgcc_s needs a newer glibc
            "PATH": f"{python}/bin:{os.environ['PATH']}", "CROWD_NODES": "100"}
 
     def run(*args):
