@@ -2,16 +2,17 @@
 """Connects `make install`, which runs outside the lab because it downloads packages, to a lab with real kubelets."""
 import contextlib
 import shlex
+import shutil
 
 from lab.helm import NAMESPACE
-from lab.programs import folder_of
+from lab.programs import clients_path
 from lab.registry import Registry
 
 
 def write_wrappers(lab, folder):
     """Writes a kubectl and a helm that run inside the lab."""
     for name in ("kubectl", "helm"):
-        (folder / name).write_text(f'#!/bin/sh\nexec {shlex.join(lab.command("plane", str(folder_of("kubectl") / name)))} "$@"\n')
+        (folder / name).write_text(f'#!/bin/sh\nexec {shlex.join(lab.command("plane", shutil.which(name, path=clients_path())))} "$@"\n')
         (folder / name).chmod(0o755)
 
 
