@@ -336,7 +336,9 @@ static void on_frame(void *arg)
         a->claimed |= NODE_BIT(f->from);
     }
     for (int host = 0; host <= HOST_ROUTER; host++) {
-        if (host != f->from && (is_routed ? link_carries : has_frames)(host, f->bytes) &&
+        const bool arrives = is_routed ? link_carries(host, f->bytes) : has_frames(host, f->bytes);
+
+        if (host != f->from && arrives &&
             (is_for_all || memcmp(f->bytes, network_host(host)->mac, MAC_LEN) == 0))
             deliver(host, f, target);
     }

@@ -101,24 +101,32 @@ static void on_chain(void *arg, const struct nlmsghdr *message)
         s->tables[s->count++] = name;
 }
 
-/* Goes by the interface, because a table's name also depends on the load balancer class, and
- * because some kernels keep a chain whose interface was deleted. */
+/* Lists the tables by the interface of their chain. The name is not enough, because it depends on
+ * the load balancer class, and because some kernels keep a chain whose interface was deleted. */
 static int find_tables(struct mnl_socket *nl, struct survey *s)
 {
-    struct nft_batch b = {.family = NFPROTO_NETDEV};
+    CLEANUP(netlink_writer_done) struct netlink_writer w = {0};
     const struct nfgenmsg head = {.nfgen_family = NFPROTO_NETDEV};
 
-    netlink_begin(&b.w, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETCHAIN, NLM_F_DUMP, &head,
+    netlink_begin(&w, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETCHAIN, NLM_F_DUMP, &head,
                   sizeof(head));
-    return nft_query(nl, &b, on_chain, s);
+    return netlink_exchange(nl, &w, on_chain, s);
 }
 
-/* One table serves all speakers of a node. Two would clear each other's mark, and resend a packet
- * until the kernel drops it. Earlier releases ended the name with a space, so that nft cannot
- * delete their table, and a saved ruleset adds a second one. */
+/* Earlier releases ended the name with a space. nft cannot delete such a table, and loading a saved
+ * ruleset adds a second one without the space. */
+static bool is_of_earlier_release(const struct nft_name *table)
+{
+    return strchr(table->s, ' ') != NULL;
+}
+
+/* An interface needs exactly one table, whichever speaker wrote it. Two tables would clear each
+ * other's mark, and resend a packet until the kernel drops it. */
 static bool is_up_to_date(const struct survey *s)
 {
-    return s->has_fq ? s->count == 1 && strchr(s->tables[0].s, ' ') == NULL : s->count == 0;
+    if (!s->has_fq)
+        return s->count == 0;
+    return s->count == 1 && !is_of_earlier_release(&s->tables[0]);
 }
 
 static void replace_tables(struct nft_batch *b, const void *arg)
@@ -127,7 +135,7 @@ static void replace_tables(struct nft_batch *b, const void *arg)
 
     for (size_t i = 0; i < s->count; i++)
         nft_delete_table(b, s->tables[i].s);
-    nft_delete_table(b, b->table); /* it may have lost its interface */
+    nft_delete_table(b, b->table); /* ours is not listed if its interface was deleted */
     if (s->has_fq) {
         nft_add_table(b);
         put_chain(b, s->interface);
