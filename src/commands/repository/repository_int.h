@@ -103,6 +103,9 @@ struct unrendered *repository_note_unevaluated(struct repository *r, const char 
 struct unrendered *repository_note_unsupported(struct repository *r,
                                                const struct repository_folder *f,
                                                const char *feature);
+/* This input counts only if both versions have it. `complaint` follows the name in the message. */
+struct unrendered *repository_note_lasting(struct repository *r, const char *name,
+                                           const char *complaint);
 /* Adds part of a kustomization.yaml, and the files that it names, to the digest. */
 void repository_digest(struct unrendered *u, const struct repository_folder *f, json_t *value);
 /* Continues a hash with the value, whatever the order of its keys. */
@@ -140,11 +143,15 @@ void repository_report_invalid(struct manifest *m);
 /* Keeps a document if Flux or Argo CD deploys a directory with it, or it stands for a Secret. */
 void repository_keep_for_deliveries(struct repository *r, json_t *doc, const char *file);
 /* `originals` is the result of repository_build, in which each document is in its own folder. */
-void repository_note_overrides(struct repository *r, const struct document_list *originals);
+void repository_note_deployment(struct manifest *m, const struct document_list *originals);
 /* For an object with a placeholder. Ignores one that cannot concern load balancing. */
 void repository_keep_unresolved(struct repository *r, json_t *doc, const char *file);
+
+/* --- repository_built.c --- */
+
+struct ours;
 /* After repository_build: notes what the decoded objects do not show, such as a hook. */
-void repository_note_built(struct repository *r);
+void repository_note_built(struct repository *r, const struct ours *ours);
 
 /* --- repository_secrets.c --- */
 
@@ -190,7 +197,9 @@ enum { CHART_KINDS = 6 };
 extern const struct chart_kind repository_chart_kinds[CHART_KINDS];
 
 bool kustomize_is_file_name(const char *name);
-bool repository_is_chart_key(const char *key); /* of `config`, such as "ipAddressPools" */
+bool repository_is_flux(const json_t *doc);     /* a Flux Kustomization */
+bool repository_is_deployer(const json_t *doc); /* see repository/deliveries.h */
+bool repository_is_chart_key(const char *key);  /* of `config`, such as "ipAddressPools" */
 /* "Kind namespace/name", or the file if SOPS has encrypted these. */
 const char *repository_name_object(struct repository *r, const json_t *doc, const char *path);
 /* Returns the index of the folder with that realpath, or NO_FOLDER. */

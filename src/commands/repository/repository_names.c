@@ -60,6 +60,21 @@ bool repository_is_chart_key(const char *key)
     return false;
 }
 
+static bool is_of(const json_t *doc, const char *group)
+{
+    return strncmp(json_member_text(doc, "apiVersion"), group, strlen(group)) == 0;
+}
+
+bool repository_is_flux(const json_t *doc)
+{
+    return is_of(doc, "kustomize.toolkit.fluxcd.io/");
+}
+
+bool repository_is_deployer(const json_t *doc)
+{
+    return repository_is_flux(doc) || (is_of(doc, "argoproj.io/") && unrendered_is_release(doc));
+}
+
 bool repository_is_gateway(const json_t *doc)
 {
     const char *version = json_member_text(doc, "apiVersion");

@@ -16,21 +16,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool is_of(const json_t *doc, const char *group)
-{
-    return strncmp(json_member_text(doc, "apiVersion"), group, strlen(group)) == 0;
-}
-
-static bool is_flux(const json_t *doc)
-{
-    return is_of(doc, "kustomize.toolkit.fluxcd.io/");
-}
-
-static bool is_deployer(const json_t *doc)
-{
-    return is_flux(doc) || (is_of(doc, "argoproj.io/") && unrendered_is_release(doc));
-}
-
 static void keep(struct repository *r, struct document_list *list, json_t *doc, const char *file)
 {
     list->items = array_grow(list->items, &list->cap, list->count + 1, sizeof(*list->items));
@@ -43,7 +28,7 @@ static void keep(struct repository *r, struct document_list *list, json_t *doc, 
 
 void repository_keep_for_deliveries(struct repository *r, json_t *doc, const char *file)
 {
-    if (is_deployer(doc))
+    if (repository_is_deployer(doc))
         keep(r, &r->deployers, doc, file);
     else if (!r->is_patch && ours_makes_secret(doc))
         keep(r, &r->unresolved, doc, file);
@@ -149,7 +134,7 @@ static bool prunes(const json_t *deployer)
     const json_t *spec = json_object_get(deployer, "spec");
     const json_t *automated = json_object_get(json_object_get(spec, "syncPolicy"), "automated");
 
-    if (is_flux(deployer))
+    if (repository_is_flux(deployer))
         return json_is_true(json_object_get(spec, "prune")) ||
                str_eq(json_member_text(spec, "deletionPolicy"), "Delete") ||
                str_eq(json_member_text(spec, "deletionPolicy"), "WaitForTermination");
@@ -164,7 +149,7 @@ static bool prunes(const json_t *deployer)
 static uint64_t route_of(const struct overrides *o, const struct source *s, const struct cargo *c,
                          int folder)
 {
-    const uint64_t rules = is_flux(o->deployer->json) ? c->ignore_rules : 0;
+    const uint64_t rules = repository_is_flux(o->deployer->json) ? c->ignore_rules : 0;
     const bool filters_files = rules != 0 || s->filter != NULL;
     uint64_t route = hash_u64(hash_u64(s->route, rules), c->is_in_chart);
 
@@ -265,13 +250,9 @@ static void note_settings(struct overrides *o, const struct source *s)
 
     if (!deploys_ours(o, s))
         return;
-    u = repository_note_unevaluated(
-        r,
-        arena_printf(
-            r->arena,
-            "%s sets another namespace, name, metadata or component for a Service or the load balancer configuration. Render both versions, and compare the output.",
-            repository_name_object(r, o->deployer->json, o->deployer->file)));
-    u->is_indirect = u->needs_both = true;
+    u = repository_note_lasting(
+        r, repository_name_object(r, o->deployer->json, o->deployer->file),
+        "sets another namespace, name, metadata or component for a Service or the load balancer configuration. Render both versions, and compare the output.");
     for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
         CLEANUP(xfreep)
         char *value =
@@ -304,13 +285,9 @@ static void note_needed_patches(struct overrides *o, const struct source *s)
     if (json_object_size(needed) == 0)
         return;
     patches = needed_patches(needed, s->settings);
-    u = repository_note_unevaluated(
-        r,
-        arena_printf(
-            r->arena,
-            "%s patches the endpoints of a Service or the password of a BGPPeer, and such a patch was added, changed or removed. Render both versions, and compare the output.",
-            repository_name_object(r, o->deployer->json, o->deployer->file)));
-    u->is_indirect = u->needs_both = true;
+    u = repository_note_lasting(
+        r, repository_name_object(r, o->deployer->json, o->deployer->file),
+        "patches the endpoints of a Service or the password of a BGPPeer, and such a patch was added, changed or removed. Render both versions, and compare the output.");
     if (json_array_size(patches) > 0)
         repository_digest(u, &r->folders[folders.items[0]], patches);
     if (placeholder_in(patches) != SKIP_NONE)
@@ -358,7 +335,7 @@ static void each_source(struct overrides *o, const struct document *deployer, so
     const json_t *template = json_object_get(spec, "template"), *sources;
 
     o->deployer = deployer;
-    if (is_flux(deployer->json)) {
+    if (repository_is_flux(deployer->json)) {
         visit_flux(o, spec, fn);
         return;
     }
@@ -440,12 +417,12 @@ static void add_all_cargo(struct overrides *o, const struct document_list *list)
     }
 }
 
-void repository_note_overrides(struct repository *r, const struct document_list *originals)
+static void note_overrides(struct repository *r, struct ours *ours,
+                           const struct document_list *originals)
 {
-    CLEANUP(ours_done) struct ours ours = ours_of(r);
     const struct document_list *deployers = &r->deployers;
     struct overrides o = {.repository = r,
-                          .ours = &ours,
+                          .ours = ours,
                           .tree = folder_tree_new(r),
                           .cargo = arena_calloc(r->arena, r->folder_count, sizeof(void *)),
                           .is_deployed = arena_calloc(r->arena, r->folder_count, sizeof(bool))};
@@ -464,93 +441,18 @@ void repository_note_overrides(struct repository *r, const struct document_list 
     }
     if (r->compares)
         note_overlays(&o);
-    mark_unread_sources(r, &ours);
+    mark_unread_sources(r, ours);
     folder_tree_done(o.tree);
 }
 
-/* --- objects that ask not to be deployed --- */
-
-static bool has_withholding_annotation(const json_t *doc)
+void repository_note_deployment(struct manifest *m, const struct document_list *originals)
 {
-    const json_t *all = json_object_get(json_object_get(doc, "metadata"), "annotations");
-    const char *local = json_member_text(all, "config.kubernetes.io/local-config");
+    struct repository *r = m->repository;
+    CLEANUP(ours_done) struct ours ours = ours_of(r);
 
-    return (*local != '\0' && !str_eq(local, "false")) ||
-           json_object_get(all, "argocd.argoproj.io/hook") != NULL ||
-           strstr(json_member_text(all, "argocd.argoproj.io/sync-options"), "Force=true") != NULL ||
-           json_object_get(all, "helm.sh/hook") != NULL;
-}
-
-static void note_withheld(struct repository *r, const struct document *d, bool is_file_skipped)
-{
-    struct unrendered *u = repository_note_unevaluated(
-        r,
-        arena_printf(
-            r->arena,
-            "%s is now marked as a hook, as local-config, or with Force=true or skip-file-rendering, so it may be deleted from the cluster. Remove that mark, or review the change.",
-            repository_name_object(r, d->json, d->file)));
-
-    u->is_indirect = u->needs_both = true;
-    u->is_withheld = is_file_skipped || has_withholding_annotation(d->json);
-}
-
-static void note_all_withheld(struct repository *r, const struct ours *ours,
-                              const struct document *documents, size_t count)
-{
-    static const char *const marker[] = {"+argocd:skip-file-rendering"};
-    const char *file = NULL;
-    bool is_file_skipped = false;
-
-    for (size_t i = 0; i < count; i++) {
-        const struct document *d = &documents[i];
-
-        if (ours_find(ours, d->json) == NULL && !is_deployer(d->json))
-            continue;
-        if (!str_eq(file, d->file))
-            is_file_skipped = d->folder != NO_FOLDER &&
-                              unread_file_may_contain(d->file, marker, ARRAY_SIZE(marker));
-        file = d->file;
-        note_withheld(r, d, is_file_skipped);
-    }
-}
-
-/* The entry exists even without endpoints, so that the loss of the last ones is a change. */
-static void note_endpoints_of_skipped(struct repository *r, const struct ours *ours,
-                                      const struct document *d)
-{
-    struct unrendered *u;
-
-    if (!ours_is_load_balancer_service(d->json))
-        return;
-    u = repository_note_unevaluated(
-        r,
-        arena_printf(
-            r->arena,
-            "%s has a placeholder, and its endpoints were added, changed or removed. Render both versions, and compare the output.",
-            repository_name_object(r, d->json, d->file)));
-    u->is_indirect = u->needs_both = true;
-    u->digest = ours_find(ours, d->json)->needs_digest;
-}
-
-void repository_note_built(struct repository *r)
-{
-    CLEANUP(ours_done) struct ours ours = {0};
-
-    if (!r->compares)
-        return;
-    ours = ours_of(r);
-    note_all_withheld(r, &ours, r->documents, r->document_count);
-    note_all_withheld(r, &ours, r->unresolved.items, r->unresolved.count);
-    note_all_withheld(r, &ours, r->deployers.items, r->deployers.count);
-    for (size_t i = 0; i < r->unresolved.count; i++)
-        note_endpoints_of_skipped(r, &ours, &r->unresolved.items[i]);
-    for (size_t i = 0; i < r->document_count; i++) {
-        const json_t *doc = r->documents[i].json;
-        CLEANUP(xfreep) char *spec = NULL;
-
-        if (ours_is_load_balancer_service(doc))
-            spec = json_dumps(json_object_get(doc, "spec"), JSON_SORT_KEYS);
-        if (spec != NULL)
-            r->unrendered.service_specs += hash_text(HASH_START, spec);
-    }
+    /* A cluster has no earlier version of these settings to compare with. */
+    if (m->read_live == NULL)
+        note_overrides(r, &ours, originals);
+    if (r->compares)
+        repository_note_built(r, &ours);
 }

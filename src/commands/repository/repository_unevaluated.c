@@ -16,6 +16,16 @@ struct unrendered *repository_note_unevaluated(struct repository *r, const char 
     return u;
 }
 
+struct unrendered *repository_note_lasting(struct repository *r, const char *name,
+                                           const char *complaint)
+{
+    struct unrendered *u =
+        repository_note_unevaluated(r, arena_printf(r->arena, "%s %s", name, complaint));
+
+    u->is_indirect = u->needs_both = true;
+    return u;
+}
+
 struct unrendered *repository_note_unsupported(struct repository *r,
                                                const struct repository_folder *f,
                                                const char *feature)

@@ -279,14 +279,10 @@ static void note_unknown_values(struct repository *r, const struct map *by_name,
 {
     const json_t *references =
         json_object_get(json_object_get(release->json, "spec"), "valuesFrom");
-    struct unrendered *u = repository_note_unevaluated(
-        r,
-        arena_printf(
-            r->arena,
-            "%s has a Service of type LoadBalancer, and changes a valuesFrom whose values these files do not show. Render both versions, and compare the output.",
-            repository_name_object(r, release->json, release->file)));
+    struct unrendered *u = repository_note_lasting(
+        r, repository_name_object(r, release->json, release->file),
+        "has a Service of type LoadBalancer, and changes a valuesFrom whose values these files do not show. Render both versions, and compare the output.");
 
-    u->is_indirect = u->needs_both = true;
     for (size_t i = 0; i < json_array_size(references); i++) {
         const json_t *reference = json_array_get(references, i);
         CLEANUP(xfreep) char *text = json_dumps(reference, JSON_SORT_KEYS);

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Notes the properties of our objects that matter for their deployment, but that the decoded
+ * objects do not show. */
+#include "base/hash.h"
+#include "base/text.h"
+#include "repository/ours.h"
+#include "repository/repository_int.h"
+#include "repository/unread_file.h"
+
+#include <string.h>
+
+static bool has_withholding_annotation(const json_t *doc)
+{
+    const json_t *all = json_object_get(json_object_get(doc, "metadata"), "annotations");
+    const char *local = json_member_text(all, "config.kubernetes.io/local-config");
+
+    return (*local != '\0' && !str_eq(local, "false")) ||
+           json_object_get(all, "argocd.argoproj.io/hook") != NULL ||
+           strstr(json_member_text(all, "argocd.argoproj.io/sync-options"), "Force=true") != NULL ||
+           json_object_get(all, "helm.sh/hook") != NULL;
+}
+
+static void note_withheld(struct repository *r, const struct document *d, bool is_file_skipped)
+{
+    struct unrendered *u = repository_note_lasting(
+        r, repository_name_object(r, d->json, d->file),
+        "is now marked as a hook, as local-config, or with Force=true or skip-file-rendering, so it may be deleted from the cluster. Remove that mark, or review the change.");
+
+    u->is_withheld = is_file_skipped || has_withholding_annotation(d->json);
+}
+
+static void note_all_withheld(struct repository *r, const struct ours *ours,
+                              const struct document *documents, size_t count)
+{
+    static const char *const marker[] = {"+argocd:skip-file-rendering"};
+    const char *file = NULL;
+    bool is_file_skipped = false;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct document *d = &documents[i];
+
+        if (ours_find(ours, d->json) == NULL && !repository_is_deployer(d->json))
+            continue;
+        if (!str_eq(file, d->file))
+            is_file_skipped = d->folder != NO_FOLDER &&
+                              unread_file_may_contain(d->file, marker, ARRAY_SIZE(marker));
+        file = d->file;
+        note_withheld(r, d, is_file_skipped);
+    }
+}
+
+/* The entry exists even without endpoints, so that the loss of the last ones is a change. */
+static void note_endpoints_of_skipped(struct repository *r, const struct ours *ours,
+                                      const struct document *d)
+{
+    struct unrendered *u;
+
+    if (!ours_is_load_balancer_service(d->json))
+        return;
+    u = repository_note_lasting(
+        r, repository_name_object(r, d->json, d->file),
+        "has a placeholder, and its endpoints were added, changed or removed. Render both versions, and compare the output.");
+    u->digest = ours_find(ours, d->json)->needs_digest;
+}
+
+void repository_note_built(struct repository *r, const struct ours *ours)
+{
+    note_all_withheld(r, ours, r->documents, r->document_count);
+    note_all_withheld(r, ours, r->unresolved.items, r->unresolved.count);
+    note_all_withheld(r, ours, r->deployers.items, r->deployers.count);
+    for (size_t i = 0; i < r->unresolved.count; i++)
+        note_endpoints_of_skipped(r, ours, &r->unresolved.items[i]);
+    for (size_t i = 0; i < r->document_count; i++) {
+        const json_t *doc = r->documents[i].json;
+        CLEANUP(xfreep) char *spec = NULL;
+
+        if (ours_is_load_balancer_service(doc))
+            spec = json_dumps(json_object_get(doc, "spec"), JSON_SORT_KEYS);
+        if (spec != NULL)
+            r->unrendered.service_specs += hash_text(HASH_START, spec);
+    }
+}
