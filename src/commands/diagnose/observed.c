@@ -9,16 +9,12 @@
 struct held_ips observed_ips(const struct plan *p, size_t service, struct arena *a)
 {
     const struct ipam_service *allocation = &p->allocations[service];
-    const struct service *s = &allocation->service->service;
-    size_t count = 0;
-    struct ip *ips;
+    struct ipam_held held;
 
     if (!p->is_listed[OBJ_SERVICE])
         return (struct held_ips){allocation->verdict.addrs, allocation->verdict.addr_count};
-    ips = arena_calloc(a, s->ingress_count, sizeof(*ips));
-    for (size_t i = 0; i < s->ingress_count; i++)
-        count += ip_parse(&ips[count], s->ingress[i].ip);
-    return (struct held_ips){ips, count};
+    held = plan_status_ips(allocation->service, a);
+    return (struct held_ips){held.addrs, held.count};
 }
 
 const char *observed_ips_text(const struct plan *p, size_t service, struct arena *a)
