@@ -144,6 +144,42 @@ static struct our_object *add(struct ours *all, const struct document *d)
     return o;
 }
 
+void ours_note_namespace(struct ours *all, const char *name, const struct our_object *inside)
+{
+    struct our_object *n = map_find_str(&all->namespaces, name);
+
+    if (*name == '\0')
+        return;
+    if (n == NULL) {
+        n = arena_alloc(all->arena, sizeof(*n));
+        n->service = inside->service;
+        (void)map_put_str(&all->namespaces, arena_strdup(all->arena, name), n);
+    } else if (n->service != inside->service) {
+        n->service = NULL;
+    }
+}
+
+/* A release can install its chart in another namespace than its own. */
+static void note_namespaces(struct ours *all, const struct our_object *o)
+{
+    const json_t *spec = json_object_get(o->built, "spec");
+
+    ours_note_namespace(all, namespace_of(o->built), o);
+    ours_note_namespace(all, json_member_text(spec, "targetNamespace"), o);
+    ours_note_namespace(all, json_member_text(json_object_get(spec, "destination"), "namespace"),
+                        o);
+}
+
+void ours_add_namespace(struct ours *all, const struct document *d, const char *name)
+{
+    struct our_object *n = map_find_str(&all->namespaces, name);
+
+    if (n == NULL)
+        return;
+    n->built = d->json;
+    put(all, d->json, n);
+}
+
 static void add_if_ours(struct ours *all, const struct repository *r, const struct document *d)
 {
     struct our_object *o;
@@ -153,6 +189,7 @@ static void add_if_ours(struct ours *all, const struct repository *r, const stru
     o = add(all, d);
     if (!manifest_is_config(d->json) && !release_installs_load_balancer(d->json))
         o->service = d->source != NULL ? d->source : d->json;
+    note_namespaces(all, o);
     if (manifest_is_core(d->json, OBJ_SERVICE))
         add_need(all, (struct need){"Endpoints", repository_meta_text(d->json, "name")},
                  namespace_of(d->json), o);
@@ -194,5 +231,6 @@ void ours_done(struct ours *all)
 {
     map_done(&all->by_document);
     map_done(&all->needs);
+    map_done(&all->namespaces);
     arena_free(all->arena);
 }

@@ -22,11 +22,19 @@ struct ours {
     struct arena *arena;
     struct map by_document; /* the address of a json_t -> struct our_object */
     struct map needs;       /* "KIND NAMESPACE/NAME" -> the struct our_object that needs it */
+    /* Those with one of our objects: name -> struct our_object, without `built` until
+     * ours_add_namespace has got the Namespace. */
+    struct map namespaces;
 };
 
 /* After repository_build. The result borrows the documents. */
 struct ours ours_of(const struct repository *r);
 void ours_done(struct ours *all);
+
+/* Notes that the object is deleted with that namespace, which may be "". */
+void ours_note_namespace(struct ours *all, const char *name, const struct our_object *inside);
+/* Makes a Namespace ours if it contains one of our objects. `name` is its name in the cluster. */
+void ours_add_namespace(struct ours *all, const struct document *d, const char *name);
 
 /* `doc` is a document before or after the build, or an unresolved one. NULL if it is not ours. */
 const struct our_object *ours_find(const struct ours *all, const json_t *doc);

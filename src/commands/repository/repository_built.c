@@ -49,6 +49,19 @@ static void note_all_withheld(struct repository *r, const struct ours *ours,
     }
 }
 
+/* The files need not have a Namespace, but must not lose it while it has one of our objects. */
+static void note_namespaces(struct repository *r, const struct ours *ours)
+{
+    MAP_EACH (&ours->namespaces, e) {
+        const struct our_object *namespace = e->value;
+        struct unrendered *u = repository_note_lasting(
+            r, arena_printf(r->arena, "Namespace %s", (const char *)e->key),
+            "is no longer deployed by these files. Its deletion would also delete the Services or the load balancer configuration that remain in it. Restore it, or make sure that it is not pruned.");
+
+        u->is_withheld = namespace->built == NULL;
+    }
+}
+
 /* The entry exists even without endpoints, so that the loss of the last ones is a change. */
 static void note_endpoints_of_skipped(struct repository *r, const struct ours *ours,
                                       const struct document *d)
@@ -68,6 +81,8 @@ void repository_note_built(struct repository *r, const struct ours *ours)
     note_all_withheld(r, ours, r->documents, r->document_count);
     note_all_withheld(r, ours, r->unresolved.items, r->unresolved.count);
     note_all_withheld(r, ours, r->deployers.items, r->deployers.count);
+    note_all_withheld(r, ours, r->namespaces.items, r->namespaces.count);
+    note_namespaces(r, ours);
     for (size_t i = 0; i < r->unresolved.count; i++)
         note_endpoints_of_skipped(r, ours, &r->unresolved.items[i]);
     for (size_t i = 0; i < r->document_count; i++) {

@@ -78,6 +78,7 @@ struct repository {
     /* Objects that may be ours (ours.h), but are not among the documents: they have a placeholder,
      * or an operator makes a Secret from them. */
     struct document_list unresolved;
+    struct document_list namespaces; /* as they are written; only with `compares` */
 
     /* The current input. */
     const char *root; /* the folder that the user named, or NULL */
@@ -140,7 +141,7 @@ void repository_report_invalid(struct manifest *m);
 
 /* --- repository_overrides.c --- */
 
-/* Keeps a document if Flux or Argo CD deploys a directory with it, or it stands for a Secret. */
+/* Keeps a deployer, a Namespace, or an object that stands for a Secret. */
 void repository_keep_for_deliveries(struct repository *r, json_t *doc, const char *file);
 /* `originals` is the result of repository_build, in which each document is in its own folder. */
 void repository_note_deployment(struct manifest *m, const struct document_list *originals);

@@ -32,6 +32,8 @@ void repository_keep_for_deliveries(struct repository *r, json_t *doc, const cha
         keep(r, &r->deployers, doc, file);
     else if (!r->is_patch && ours_makes_secret(doc))
         keep(r, &r->unresolved, doc, file);
+    else if (!r->is_patch && r->compares && manifest_is_core(doc, OBJ_NAMESPACE))
+        keep(r, &r->namespaces, doc, file);
 }
 
 void repository_keep_unresolved(struct repository *r, json_t *doc, const char *file)
@@ -65,7 +67,7 @@ struct cargo {
 
 struct overrides {
     struct repository *repository;
-    const struct ours *ours;
+    struct ours *ours;
     struct folder_tree *tree;
     const struct cargo **cargo; /* by folder */
     bool *is_deployed;          /* by folder: a deployer is certain to apply it */
@@ -354,6 +356,68 @@ static void add_deployer_as_cargo(struct overrides *o, const struct source *s)
         add_cargo(o, o->deployer);
 }
 
+struct name_link {
+    const char *name;
+    const struct name_link *next;
+};
+
+static void note_target_namespaces(struct overrides *o, const struct source *s)
+{
+    const struct folder_set folders = deployed_folders(o->tree, s->where);
+
+    for (size_t i = 0; i < folders.count; i++) {
+        for (const struct cargo *c = o->cargo[folders.items[i]]; c != NULL; c = c->next) {
+            if (c->ours == NULL)
+                continue;
+            ours_note_namespace(o->ours, json_member_text(s->settings, "targetNamespace"), c->ours);
+            ours_note_namespace(o->ours, json_member_text(s->settings, "namespace"), c->ours);
+        }
+    }
+}
+
+/* The field `namespace` of a kustomization.yaml replaces the name of each Namespace below it.
+ * Returns these names by folder. */
+static struct name_link **renamings_of(const struct overrides *o)
+{
+    struct repository *r = o->repository;
+    struct name_link **names = arena_calloc(r->arena, r->folder_count, sizeof(void *));
+
+    for (int i = 0; i < (int)r->folder_count; i++) {
+        const char *name = json_member_text(r->folders[i].kustomization.json, "namespace");
+        const struct folder_set folders =
+            *name != '\0' ? included_folders(o->tree, i) : (struct folder_set){0};
+
+        for (size_t k = 0; k < folders.count; k++) {
+            const struct name_link link = {name, names[folders.items[k]]};
+
+            names[folders.items[k]] = arena_memdup(r->arena, &link, sizeof(link));
+        }
+    }
+    return names;
+}
+
+/* Kubernetes deletes our objects with their Namespace. */
+static void add_namespaces_as_cargo(struct overrides *o)
+{
+    const struct repository *r = o->repository;
+    struct name_link **renamings = renamings_of(o);
+
+    for (size_t i = 0; i < r->deployers.count; i++)
+        each_source(o, &r->deployers.items[i], note_target_namespaces);
+    for (size_t i = 0; i < r->namespaces.count; i++) {
+        const struct document *d = &r->namespaces.items[i];
+        const struct name_link own = {.name = repository_meta_text(d->json, "name")};
+        const struct name_link *names = d->folder != NO_FOLDER ? renamings[d->folder] : NULL;
+
+        if (is_left_out(r, d->file))
+            continue;
+        for (const struct name_link *l = names != NULL ? names : &own; l != NULL; l = l->next)
+            ours_add_namespace(o->ours, d, l->name);
+        if (ours_find(o->ours, d->json) != NULL)
+            add_cargo(o, d);
+    }
+}
+
 static const struct inclusion *inclusions_of(const struct overrides *o, int overlay)
 {
     const struct folder_set folders = included_folders(o->tree, overlay);
@@ -429,6 +493,8 @@ static void note_overrides(struct repository *r, struct ours *ours,
 
     add_all_cargo(&o, originals);
     add_all_cargo(&o, &r->unresolved);
+    if (r->compares)
+        add_namespaces_as_cargo(&o);
     for (size_t i = 0; i < deployers->count; i++)
         each_source(&o, &deployers->items[i], note_settings);
     for (size_t i = 0; r->compares && i < deployers->count; i++)
