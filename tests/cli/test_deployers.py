@@ -375,6 +375,31 @@ def test_the_endpoints_of_a_skipped_service_must_not_change(compare, o, field):
     assert compare(base, {"apps/db.yaml": endpoints("db", ready())}, "unrelated").status == 0
 
 
+def slice_named(name, service):
+    return SLICE | {"metadata": {"name": name, "labels": {"kubernetes.io/service-name": service}}}
+
+
+HIDDEN = {
+    "in the label": (web("nas", selector=None), slice_named("s", "${APP}"), 4),
+    "in the name of the slice": (web("nas", selector=None), slice_named("${APP}-1", "nas"), 4),
+    "in the name of Endpoints": (web("nas", selector=None), MIRRORED | {"metadata": {"name": "${APP}"}}, 4),
+    "in the name of the Service": (web("${APP}", selector=None), SLICE, 4),
+    "different variables": (web("${APP}", selector=None), slice_named("s", "${NAME}"), 4),
+    "a selector": (web("nas"), slice_named("s", "${APP}"), 0),
+    "ClusterIP": (web("${APP}", selector=None, type="ClusterIP"), SLICE, 0),
+    "another Service": (web("nas", selector=None), slice_named("${APP}-1", "db"), 0),
+}
+
+
+@pytest.mark.parametrize(("service", "o", "status"), HIDDEN.values(), ids=HIDDEN)
+def test_a_placeholder_hides_whose_endpoints_change(compare, service, o, status):
+    base = {"apps/nas.yaml": service, "clusters/extra.yaml": flux("extra", "./extra"), "extra/o.yaml": o}
+    changes = {"removed": {"extra/o.yaml": None}, "emptied": {"extra/o.yaml": o | {"subsets" if "subsets" in o else "endpoints": []}},
+               "undeployed": {"clusters/extra.yaml": None}}
+    assert {name: compare(base, change, name).status for name, change in changes.items()} == dict.fromkeys(changes, status)
+    assert compare(base, {"extra/o.yaml": None, "extra/a.yaml": o}, "moved").status == 0
+
+
 def test_a_service_may_be_deleted_with_a_slice_that_has_a_variable(compare):
     app = NAS | {"apps/slice.yaml": SLICE | {"metadata": {"name": "s", "labels": {"kubernetes.io/service-name": "${NAME}"}}}}
     assert compare(app, dict.fromkeys(app)).status == 0

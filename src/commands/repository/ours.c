@@ -180,13 +180,28 @@ void ours_add_namespace(struct ours *all, const struct document *d, const char *
     put(all, d->json, n);
 }
 
-static void add_if_ours(struct ours *all, const struct repository *r, const struct document *d)
+static bool is_selectorless(const json_t *doc)
+{
+    return ours_is_load_balancer_service(doc) &&
+           json_object_size(json_object_get(json_object_get(doc, "spec"), "selector")) == 0;
+}
+
+static bool is_unnamed(const json_t *doc)
+{
+    return placeholder_in_text(repository_meta_text(doc, "name")) != SKIP_NONE;
+}
+
+static void add_if_ours(struct ours *all, const struct repository *r, const struct document *d,
+                        bool is_skipped)
 {
     struct our_object *o;
 
     if (!ours_by_itself(r, d->json))
         return;
     o = add(all, d);
+    o->is_skipped = is_skipped;
+    all->has_selectorless |= is_selectorless(d->json);
+    all->has_unnamed_selectorless |= is_selectorless(d->json) && is_unnamed(d->json);
     if (!manifest_is_config(d->json) && !release_installs_load_balancer(d->json))
         o->service = d->source != NULL ? d->source : d->json;
     note_namespaces(all, o);
@@ -199,14 +214,45 @@ static void add_if_ours(struct ours *all, const struct repository *r, const stru
         add_chart_passwords(all, d->json, false, o);
 }
 
-static void add_if_needed(struct ours *all, const struct document *d)
+/* A placeholder in either name can hide that the endpoints belong to one of our Services. */
+static void add_if_stray(struct ours *all, const struct document *d)
+{
+    const struct need n = need_met_by(d->json);
+    bool lacks_name;
+
+    if (!str_eq(n.kind, "Endpoints"))
+        return;
+    lacks_name = placeholder_in_text(n.name) != SKIP_NONE;
+    if (!(lacks_name ? all->has_selectorless : all->has_unnamed_selectorless))
+        return;
+    add(all, d)->is_needed = true;
+    *(lacks_name ? &all->unnamed_strays : &all->named_strays) +=
+        repository_hash_json(HASH_START, d->json);
+}
+
+static void add_if_needed(struct ours *all, const struct document *d, bool is_skipped)
 {
     struct our_object *by = who_needs(all, d->json);
 
-    if (by == NULL)
+    if (by == NULL) {
+        add_if_stray(all, d);
         return;
+    }
     *add(all, d) = (struct our_object){d->json, .is_needed = true, .service = by->service};
-    by->needs_digest += repository_hash_json(HASH_START, d->json);
+    if (is_skipped || by->is_skipped)
+        by->needs_digest += repository_hash_json(HASH_START, d->json);
+}
+
+bool ours_hidden_endpoints(uint64_t *ret, const struct ours *all, const json_t *service)
+{
+    const struct our_object *o = ours_find(all, service);
+
+    if (!is_selectorless(service) && !o->is_skipped)
+        return false;
+    *ret = o->needs_digest;
+    if (is_selectorless(service))
+        *ret += all->unnamed_strays + (is_unnamed(service) ? all->named_strays : 0);
+    return true;
 }
 
 struct ours ours_of(const struct repository *r)
@@ -215,15 +261,15 @@ struct ours ours_of(const struct repository *r)
     struct our_object *chart = arena_alloc(all.arena, sizeof(*chart));
 
     for (size_t i = 0; i < r->document_count; i++)
-        add_if_ours(&all, r, &r->documents[i]);
+        add_if_ours(&all, r, &r->documents[i], false);
     for (size_t i = 0; i < r->unresolved.count; i++)
-        add_if_ours(&all, r, &r->unresolved.items[i]);
+        add_if_ours(&all, r, &r->unresolved.items[i], true);
     for (size_t i = 0; i < r->value_count; i++)
         add_chart_passwords(&all, r->values[i].json, false, chart);
     for (size_t i = 0; i < r->document_count; i++)
-        add_if_needed(&all, &r->documents[i]);
+        add_if_needed(&all, &r->documents[i], false);
     for (size_t i = 0; i < r->unresolved.count; i++)
-        add_if_needed(&all, &r->unresolved.items[i]);
+        add_if_needed(&all, &r->unresolved.items[i], true);
     return all;
 }
 

@@ -15,7 +15,9 @@ struct our_object {
     /* The only Service or chart that depends on it, before the build. That may be the object
      * itself. It is NULL if any Service may depend on it. */
     const json_t *service;
-    uint64_t needs_digest; /* of the objects that it needs, in any order */
+    bool is_skipped; /* it has a placeholder, so the plan does not have it */
+    /* Of the objects that it needs, in any order, unless the plan has both it and them. */
+    uint64_t needs_digest;
 };
 
 struct ours {
@@ -25,6 +27,11 @@ struct ours {
     /* Those with one of our objects: name -> struct our_object, without `built` until
      * ours_add_namespace has got the Namespace. */
     struct map namespaces;
+    /* A LoadBalancer Service lacks a selector, or also has a placeholder in its name. */
+    bool has_selectorless, has_unnamed_selectorless;
+    /* Digests of the endpoints that name none of our Services: those without and those with a
+     * placeholder in that name. */
+    uint64_t named_strays, unnamed_strays;
 };
 
 /* After repository_build. The result borrows the documents. */
@@ -38,6 +45,10 @@ void ours_add_namespace(struct ours *all, const struct document *d, const char *
 
 /* `doc` is a document before or after the build, or an unresolved one. NULL if it is not ours. */
 const struct our_object *ours_find(const struct ours *all, const json_t *doc);
+
+/* Whether a placeholder can keep the plan from showing what the endpoints of this LoadBalancer
+ * Service are. `ret` then gets a digest of those that it may have. */
+bool ours_hidden_endpoints(uint64_t *ret, const struct ours *all, const json_t *service);
 
 /* Whether the document is ours, whatever the other documents are. */
 bool ours_by_itself(const struct repository *r, const json_t *doc);

@@ -15,17 +15,24 @@ static const struct {
     {"${", SKIP_VARIABLE},    /* Flux, envsubst */
 };
 
-enum skip_reason placeholder_in(const json_t *value)
+enum skip_reason placeholder_in_text(const char *text)
 {
-    const char *text = json_string_value(value), *key;
-    enum skip_reason found = SKIP_NONE;
-    json_t *item;
-    size_t i;
-
-    for (i = 0; text != NULL && i < ARRAY_SIZE(marks); i++) {
+    for (size_t i = 0; i < ARRAY_SIZE(marks); i++) {
         if (strstr(text, marks[i].sign) != NULL)
             return marks[i].as;
     }
+    return SKIP_NONE;
+}
+
+enum skip_reason placeholder_in(const json_t *value)
+{
+    enum skip_reason found = SKIP_NONE;
+    const char *key;
+    json_t *item;
+    size_t i;
+
+    if (json_is_string(value))
+        return placeholder_in_text(json_string_value(value));
     json_array_foreach(value, i, item)
     {
         found = found != SKIP_NONE ? found : placeholder_in(item);

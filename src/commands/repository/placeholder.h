@@ -4,6 +4,7 @@
 
 #include "manifest/manifest_load.h"
 
+enum skip_reason placeholder_in_text(const char *text);
 enum skip_reason placeholder_in(const json_t *value);
 /* Looks only at the fields that a load balancer reads. */
 enum skip_reason placeholder_of_object(const json_t *doc);

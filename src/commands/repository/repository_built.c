@@ -63,17 +63,18 @@ static void note_namespaces(struct repository *r, const struct ours *ours)
 }
 
 /* The entry exists even without endpoints, so that the loss of the last ones is a change. */
-static void note_endpoints_of_skipped(struct repository *r, const struct ours *ours,
-                                      const struct document *d)
+static void note_hidden_endpoints(struct repository *r, const struct ours *ours,
+                                  const struct document *d)
 {
     struct unrendered *u;
+    uint64_t digest;
 
-    if (!ours_is_load_balancer_service(d->json))
+    if (!ours_is_load_balancer_service(d->json) || !ours_hidden_endpoints(&digest, ours, d->json))
         return;
     u = repository_note_lasting(
         r, repository_name_object(r, d->json, d->file),
-        "has a placeholder, and its endpoints were added, changed or removed. Render both versions, and compare the output.");
-    u->digest = ours_find(ours, d->json)->needs_digest;
+        "may be affected, because a placeholder hides whether its endpoints were added, changed or removed. Render both versions, and compare the output.");
+    u->digest = digest;
 }
 
 void repository_note_built(struct repository *r, const struct ours *ours)
@@ -84,11 +85,12 @@ void repository_note_built(struct repository *r, const struct ours *ours)
     note_all_withheld(r, ours, r->namespaces.items, r->namespaces.count);
     note_namespaces(r, ours);
     for (size_t i = 0; i < r->unresolved.count; i++)
-        note_endpoints_of_skipped(r, ours, &r->unresolved.items[i]);
+        note_hidden_endpoints(r, ours, &r->unresolved.items[i]);
     for (size_t i = 0; i < r->document_count; i++) {
         const json_t *doc = r->documents[i].json;
         CLEANUP(xfreep) char *spec = NULL;
 
+        note_hidden_endpoints(r, ours, &r->documents[i]);
         if (ours_is_load_balancer_service(doc))
             spec = json_dumps(json_object_get(doc, "spec"), JSON_SORT_KEYS);
         if (spec != NULL)
