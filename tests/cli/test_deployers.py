@@ -26,6 +26,12 @@ def argo(name="infra", path="infra", server="https://here.example", **directory)
                 {"destination": {"server": server}, "source": {"path": path, "directory": directory}})
 
 
+def plugged(**plugin):
+    app = argo()
+    app["spec"]["source"]["plugin"] = plugin
+    return ARGO | {"clusters/infra.yaml": app}
+
+
 def generated(*generators, **directory):
     template = {"metadata": {"name": "{{ app }}"}, "spec": argo(path="{{ app }}", **directory)["spec"]}
     spec = {"generators": list(generators), "template": template}
@@ -99,6 +105,9 @@ LOST = {
     "ignored": ({}, {".sourceignore": "infra/\n"}),
     "kubeConfig": ({}, {"clusters/infra.yaml": flux(kubeConfig={"secretRef": {"name": "other"}})}),
     "destination": (ARGO, {"clusters/infra.yaml": argo(server="https://there.example")}),
+    "a first plugin": (ARGO, plugged(name="a")),
+    "another plugin": (plugged(name="a"), plugged(name="b")),
+    "a parameter of a plugin": (plugged(env=[{"name": "SITE", "value": "a"}]), plugged(env=[{"name": "SITE", "value": "b"}])),
     "beside a generated path": (ARGO | {"clusters/all.yaml": argo("all", "{{ path }}")}, {"clusters/infra.yaml": None}),
     "the deployer's deployer": ({"root.yaml": flux("root", "./clusters")}, {"root.yaml": None}),
     "a new Chart.yaml": (ARGO, {"infra/Chart.yaml": {"apiVersion": "v2", "name": "infra", "version": "1.0.0"}}),
@@ -349,6 +358,18 @@ def test_flux_stops_substituting_in_an_object(compare, field, case, file):
     base, status = VARIABLES[case]
     o = base[file] | {"metadata": base[file]["metadata"] | {field: {"kustomize.toolkit.fluxcd.io/substitute": "disabled"}}}
     assert compare(base | substituting("a"), {file: o}).status == status
+
+
+DISABLED = {"kustomize.toolkit.fluxcd.io/substitute": "disabled"}
+
+
+@pytest.mark.parametrize(("field", "status"), [
+    ({"commonAnnotations": DISABLED}, 4), ({"commonLabels": DISABLED}, 4), ({"labels": [{"pairs": DISABLED}]}, 4),
+    ({"generatorOptions": {"annotations": DISABLED}}, 0)], ids=str)
+def test_flux_stops_substituting_in_a_directory(compare, field, status):
+    resources = {"resources": ["web.yaml"]}
+    base = SELECTOR | substituting("a") | {"apps/kustomization.yaml": resources}
+    assert compare(base, {"apps/kustomization.yaml": resources | field}).status == status
 
 
 NAS = {"apps/nas.yaml": web("nas", selector=None)}

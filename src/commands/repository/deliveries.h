@@ -13,7 +13,7 @@
 struct delivery {
     const char *object, *file;
     const char *deployer; /* NULL for the entry that only says that the files have the object */
-    uint64_t route;       /* a digest of the source, the filters for its files, and the cluster */
+    uint64_t route;       /* a digest of the source, its filters and plugin, and the cluster */
     bool prunes;          /* the deployer deletes what it no longer applies */
     bool is_guess;        /* its path has a placeholder */
 };

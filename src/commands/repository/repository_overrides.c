@@ -318,11 +318,13 @@ static void visit_argo(struct overrides *o, const json_t *spec, const json_t *so
                           json_object_get(source, "plugin") != NULL;
     const bool has_filter = json_object_get(directory, "include") != NULL ||
                             json_object_get(directory, "exclude") != NULL;
+    const uint64_t cluster =
+        hash_text(hash_text(HASH_START, json_member_text(destination, "server")),
+                  json_member_text(destination, "name"));
     const struct source s = {
         .where = {json_member_text(source, "path"), o->deployer->folder, recurses},
         .settings = settings,
-        .route = hash_text(hash_text(HASH_START, json_member_text(destination, "server")),
-                           json_member_text(destination, "name")),
+        .route = repository_hash_json(cluster, json_object_get(source, "plugin")),
         .filter = has_filter ? directory : NULL,
     };
 
