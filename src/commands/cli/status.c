@@ -123,10 +123,15 @@ static void add_row(struct table *table, const struct node_status *n, bool has_i
                     int64_t now_ns)
 {
     CLEANUP(xfreep) char *configuration = xasprintf("%s ", n->configuration);
+    /* The Pod of a dead node stays ready until Kubernetes has noticed the failure. */
+    const bool is_outdated = n->is_lost && n->speaker == SPEAKER_READY;
 
     table_add(table, "%s", n->name);
-    table_add(table, "%s", n->is_down ? "node down" : speaker_words[n->speaker]);
-    add_age(table, "", n->since_ns, now_ns);
+    table_add(table, "%s",
+              n->is_down    ? "node down"
+              : is_outdated ? "unreachable"
+                            : speaker_words[n->speaker]);
+    add_age(table, "", is_outdated ? 0 : n->since_ns, now_ns);
     if (has_images)
         add_program(table, n->image);
     if (*n->configuration != '\0')

@@ -14,6 +14,7 @@ enum speaker_state { SPEAKER_NONE, SPEAKER_NOT_READY, SPEAKER_READY };
 struct node_status {
     const char *name;
     enum speaker_state speaker;
+    bool is_lost;                 /* the other speakers cannot reach it */
     bool is_down;                 /* the node is lost, and its kubelet does not report */
     bool is_in_maintenance;       /* it is drained or cordoned, and switched off */
     const char *image;            /* of the speaker; "" without one */
