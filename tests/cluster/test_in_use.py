@@ -79,9 +79,12 @@ class Site:
         return self.net.run("plane", binary(), "explain", "default/web", "--cluster", "-ojson", "--kubeconfig",
                             self.plane.kubeconfig("admin"), check=False)
 
-    def listed_by_status(self):
+    def status(self):
         said = self.net.run("plane", binary(), "status", "--cluster", "-ojson", "--kubeconfig", self.plane.kubeconfig("admin"), check=False)
-        return [ip for node in json.loads(said)["nodes"] for ip in node["layer2Addresses"]]
+        return json.loads(said)
+
+    def listed_by_status(self):
+        return [ip for node in self.status()["nodes"] for ip in node["layer2Addresses"]]
 
 
 @pytest.fixture
@@ -205,6 +208,20 @@ def test_a_held_ip_does_not_keep_the_other_family_waiting(site, taken, free):
     site.take(taken)
     site.until_announced(taken)
     until(lambda: site.listed_by_status() == [VIP, VIP6], PATIENCE, "status lists both IPs")
+
+
+def test_a_held_ip_does_not_count_as_moved(site):
+    first = natural_owner(VIP, NODES)
+    site.give(VIP6)
+    site.controllers.start(pod_name="")
+    site.start(*NODES)
+    until(lambda: all(sum(m["alive"] for m in site.members(name)) == 2 for name in NODES), PATIENCE, "the speakers have met")
+    site.create("IPv4", "IPv6")
+    site.speakers.until_owned(VIP, first)
+    site.until_held_by(first, VIP6)
+    site.speakers.programs.pop(first).kill()
+    site.speakers.until_owned(VIP, other_than(first))
+    assert until(lambda: site.status()["lastFailover"], PATIENCE, "the report of the failover")["addressesMoved"] == 1
 
 
 def test_a_changed_ip_is_new(site):

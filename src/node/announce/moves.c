@@ -201,7 +201,10 @@ static void add(struct moves *m, const struct move *v, struct history_change c)
 {
     CLEANUP(text_done) struct text ips = {0};
 
-    text_add_ip_field(&ips, v->ips, v->ip_count);
+    for (size_t i = 0; i < v->ip_count; i++) {
+        if (!ip_list_has(&v->held, v->ips[i]))
+            text_printf(&ips, "%s%s", ips.len > 0 ? "," : "", ip_format(v->ips[i]).s);
+    }
     c.at_ms = wall_ms();
     c.service = v->service;
     c.addresses = text_str(&ips);

@@ -19,6 +19,7 @@
 #pragma once
 
 #include "announce/history.h"
+#include "base/ip_list.h"
 #include "base/map.h"
 #include "base/mono.h"
 #include "decide/decide_node.h"
@@ -61,8 +62,9 @@ struct move {
     const char *service; /* "namespace/name" */
     const struct ip *ips;
     size_t ip_count;
-    const char *edited; /* the object whose edit led to the decision; "": none, or unknown */
-    uint32_t last_node; /* moves_node_id of the previous decision; 0: no node */
+    struct ip_list held; /* those that another host has, so they do not move; borrowed */
+    const char *edited;  /* the object whose edit led to the decision; "": none, or unknown */
+    uint32_t last_node;  /* moves_node_id of the previous decision; 0: no node */
     uint32_t last_node_since_s; /* since 1970; 0: unknown */
 };
 
