@@ -91,7 +91,7 @@ BROKEN = {
     "other-host": SetUp("but an unknown host", then="give_to_client"),
     "second-node": SetUp("remove the address from the interfaces of that node", then="give_to_node"),
     "probing-node": SetUp("remove the address from the interfaces of that node", then="give_to_prober"),
-    "held": SetUp("is therefore not announced (annotation steellb.io/in-use)", "give_to_client", pool="hold"),
+    "held": SetUp("is therefore not announced (see steellb.io/in-use)", "give_to_client", pool="hold"),
     "not-ready": SetUp("none of its 3 endpoints is ready or serving", conditions={"ready": False, "serving": False}),
     "no-advertisement": SetUp("no L2Advertisement", pool="hidden"),
     "filtered-by-the-switch": SetUp("no host answers for", "filter_at_switch"),

@@ -63,7 +63,7 @@ def test_held_back(cluster):
     process = start(cluster, in_use="hold")
     lan.address(cluster.net, "client", "eth0", VIP + "/32")
     add_service(cluster)
-    process.until_log("another host has the address", "which is therefore not announced (annotation steellb.io/in-use)")
+    process.until_log("another host has the address", "which is therefore not announced (see steellb.io/in-use)")
     assert not is_announced(process.status())
     cluster.net.run("client", "ip", "addr", "del", VIP + "/32", "dev", "eth0")
     process.until_status(is_announced, "the host has given it up")
