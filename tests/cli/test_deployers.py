@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`plan --against` does not approve a change that takes an object out of the cluster, although the files still have it."""
+import json
+
 import pytest
 import yaml
 
@@ -24,6 +26,12 @@ def flux(name="infra", path="./infra", **spec):
 def argo(name="infra", path="infra", server="https://here.example", **directory):
     return made("argoproj.io/v1alpha1", "Application", name,
                 {"destination": {"server": server}, "source": {"path": path, "directory": directory}})
+
+
+def sourced(**reference):
+    deployer = flux(sourceRef={"name": "home", **reference})
+    deployer["metadata"]["namespace"] = "flux"
+    return {"clusters/infra.yaml": deployer}
 
 
 def plugged(**plugin):
@@ -105,6 +113,13 @@ LOST = {
     "ignored": ({}, {".sourceignore": "infra/\n"}),
     "kubeConfig": ({}, {"clusters/infra.yaml": flux(kubeConfig={"secretRef": {"name": "other"}})}),
     "destination": (ARGO, {"clusters/infra.yaml": argo(server="https://there.example")}),
+    "another kind of source": (sourced(kind="GitRepository"), sourced(kind="OCIRepository")),
+    "a source in another namespace": (sourced(), sourced(namespace="other")),
+    "JSON for Flux": ({}, {"infra/l2.yaml": None, "infra/l2.json": json.dumps(LAN)}),
+    "a directory instead of Kustomize": (ARGO | {"infra/kustomization.yaml": {"resources": ["pool.yaml", "l2.yaml"]}},
+                                         {"clusters/infra.yaml": argo(recurse=True)}),
+    "a hydrator": ({"clusters/infra.yaml": argo() | {"spec": {"sourceHydrator": {"drySource": {"path": "infra"}}}}},
+                   {"clusters/infra.yaml": None}),
     "a first plugin": (ARGO, plugged(name="a")),
     "another plugin": (plugged(name="a"), plugged(name="b")),
     "a parameter of a plugin": (plugged(env=[{"name": "SITE", "value": "a"}]), plugged(env=[{"name": "SITE", "value": "b"}])),
@@ -128,9 +143,15 @@ def test_an_object_is_no_longer_deployed(compare, base, change):
     assert result.status == 4 and "may no longer deploy" in result.out
 
 
+def charted(**helm):
+    source = {"chart": "a", "helm": {"valuesObject": VALUES, **helm}}
+    return {"apps/a.yaml": made("argoproj.io/v1alpha1", "Application", "a", {"source": source})}
+
+
 SELECTING = {"pairs": {"a": "b"}, "includeSelectors": True}
 DOUBTFUL = {
     "local-config": ({}, {"infra/pool.yaml": annotated(HOME, "config.kubernetes.io/local-config", "true")}, "home is now marked"),
+    "empty local-config": ({}, {"infra/pool.yaml": annotated(HOME, "config.kubernetes.io/local-config", "")}, "home is now marked"),
     "local deployer": ({}, {"clusters/infra.yaml": annotated(flux(), "config.kubernetes.io/local-config", "true")}, "infra is now marked"),
     "hook": ({}, {"infra/pool.yaml": annotated(HOME, "argocd.argoproj.io/hook", "PreSync")}, "home is now marked"),
     "Force": ({}, {"apps/web.yaml": annotated(web(), "argocd.argoproj.io/sync-options", "Force=true,Replace=true")}, "web is now marked"),
@@ -138,6 +159,10 @@ DOUBTFUL = {
     "commonLabels": ({}, {"apps/kustomization.yaml": {"resources": ["web.yaml"], "commonLabels": {"a": "b"}}}, "its selector changes"),
     "includeSelectors": ({}, {"apps/kustomization.yaml": {"resources": ["web.yaml"], "labels": [SELECTING]}}, "its selector changes"),
     "releaseName": ({"apps/a.yaml": release(VALUES)}, {"apps/a.yaml": release(VALUES, releaseName="b")}, "/spec/releaseName was added"),
+    "storageNamespace": ({"apps/a.yaml": release(VALUES)}, {"apps/a.yaml": release(VALUES, storageNamespace="b")}, "storageNamespace"),
+    "another chart": ({"apps/a.yaml": release(VALUES)}, {"apps/a.yaml": release(VALUES, chart={"spec": {"chart": "b"}})}, "/spec/chart"),
+    "the namespace for Helm": (charted(), charted(namespace="b"), "/helm/namespace was added"),
+    ".argocd-source.yaml": (ARGO, {"apps/.argocd-source.yaml": {"kustomize": {"nameSuffix": "-v2"}}}, ".argocd-source.yaml:2"),
     "valuesFrom": ({"apps/a.yaml": release(VALUES, valuesFrom=[{"name": "a"}])}, {"apps/a.yaml": release(VALUES)}, "a valuesFrom"),
     "fullnameOverride": ({"a/values.yaml": VALUES}, {"a/values.yaml": VALUES | {"fullnameOverride": "b"}}, "/fullnameOverride"),
     "a removed release": ({"apps/a.yaml": release(VALUES)}, {"apps/a.yaml": None}, "HelmRelease proxy was removed"),
@@ -158,6 +183,9 @@ HARMLESS = {
     "moved below": ({}, moved("infra/more/l2.yaml")),
     "moved below with recursion": ({"clusters/infra.yaml": argo(recurse=True)}, moved("infra/more/l2.yaml")),
     "renamed without prune": ({"clusters/infra.yaml": flux(prune=False)}, {"clusters/infra.yaml": flux("net")}),
+    "the default namespace of a source": (sourced(), sourced(namespace="flux")),
+    "JSON for Argo CD": (ARGO, {"infra/l2.yaml": None, "infra/l2.json": json.dumps(LAN)}),
+    "an image in .argocd-source-apps.yaml": (ARGO, {"apps/.argocd-source-apps.yaml": {"kustomize": {"images": ["web:2"]}}}),
     "interval and prune": ({}, {"clusters/infra.yaml": flux(interval="1h", prune=False)}),
     "an unrelated deployer": ({"clusters/db.yaml": flux("db", "./db"), "db/a.yaml": web("db", type="ClusterIP")},
                               {"clusters/db.yaml": None}),

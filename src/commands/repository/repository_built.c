@@ -12,9 +12,10 @@
 static bool has_withholding_annotation(const json_t *doc)
 {
     const json_t *all = json_object_get(json_object_get(doc, "metadata"), "annotations");
-    const char *local = json_member_text(all, "config.kubernetes.io/local-config");
+    const char *local =
+        json_string_value(json_object_get(all, "config.kubernetes.io/local-config"));
 
-    return (*local != '\0' && !str_eq(local, "false")) ||
+    return (local != NULL && !str_eq(local, "false")) ||
            json_object_get(all, "argocd.argoproj.io/hook") != NULL ||
            strstr(json_member_text(all, "argocd.argoproj.io/sync-options"), "Force=true") != NULL ||
            json_object_get(all, "helm.sh/hook") != NULL;

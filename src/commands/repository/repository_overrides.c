@@ -80,6 +80,7 @@ struct source {
     const json_t *settings; /* those that patch every object */
     uint64_t route;         /* see struct delivery */
     const json_t *filter;   /* the `directory` of Argo CD, if it includes or excludes files */
+    bool skips_kustomize;   /* Argo CD does so if `directory` has a setting */
 };
 
 typedef void (*source_fn)(struct overrides *o, const struct source *s);
@@ -146,6 +147,15 @@ static bool prunes(const json_t *deployer)
                0;
 }
 
+/* Without a kustomization.yaml, Flux applies only YAML files. */
+static bool reads_differently(const struct overrides *o, const struct source *s,
+                              const struct cargo *c, int folder)
+{
+    if (o->repository->folders[folder].kustomization.json != NULL)
+        return s->skips_kustomize;
+    return repository_is_flux(o->deployer->json) && str_eq(strrchr(c->file, '.'), ".json");
+}
+
 /* Placeholders and the patterns of filters are not evaluated, so they may leave out a directory or
  * a file with a new name. */
 static uint64_t route_of(const struct overrides *o, const struct source *s, const struct cargo *c,
@@ -155,6 +165,7 @@ static uint64_t route_of(const struct overrides *o, const struct source *s, cons
     const bool filters_files = rules != 0 || s->filter != NULL;
     uint64_t route = hash_u64(hash_u64(s->route, rules), c->is_in_chart);
 
+    route = hash_u64(route, reads_differently(o, s, c, folder));
     if (filters_files || deployed_path_is_unknown(s->where.path))
         route = hash_text(route, o->repository->folders[folder].name);
     return filters_files ? hash_text(route, manifest_file_name(c->file)) : route;
@@ -296,15 +307,24 @@ static void note_needed_patches(struct overrides *o, const struct source *s)
         follow_variables(o, "patches", patches);
 }
 
+static uint64_t hash_source_ref(const json_t *deployer, const json_t *reference)
+{
+    const char *namespace = json_member_text(reference, "namespace");
+    const uint64_t digest = hash_text(hash_text(HASH_START, json_member_text(reference, "kind")),
+                                      json_member_text(reference, "name"));
+
+    return hash_text(digest,
+                     *namespace != '\0' ? namespace : repository_meta_text(deployer, "namespace"));
+}
+
 static void visit_flux(struct overrides *o, const json_t *spec, source_fn fn)
 {
-    const char *origin = json_member_text(json_object_get(spec, "sourceRef"), "name");
+    const uint64_t origin = hash_source_ref(o->deployer->json, json_object_get(spec, "sourceRef"));
 
     fn(o, &(struct source){
               .where = {json_member_text(spec, "path"), o->deployer->folder, .recurses = true},
               .settings = spec,
-              .route = repository_hash_json(hash_text(HASH_START, origin),
-                                            json_object_get(spec, "kubeConfig"))});
+              .route = repository_hash_json(origin, json_object_get(spec, "kubeConfig"))});
 }
 
 static void visit_argo(struct overrides *o, const json_t *spec, const json_t *source, source_fn fn)
@@ -326,6 +346,7 @@ static void visit_argo(struct overrides *o, const json_t *spec, const json_t *so
         .settings = settings,
         .route = repository_hash_json(cluster, json_object_get(source, "plugin")),
         .filter = has_filter ? directory : NULL,
+        .skips_kustomize = has_filter || json_is_true(json_object_get(directory, "recurse")),
     };
 
     json_object_set(settings, "targetNamespace", json_object_get(destination, "namespace"));
@@ -347,6 +368,7 @@ static void each_source(struct overrides *o, const struct document *deployer, so
         spec = json_object_get(template, "spec");
     sources = json_object_get(spec, "sources");
     visit_argo(o, spec, json_object_get(spec, "source"), fn);
+    visit_argo(o, spec, json_object_get(json_object_get(spec, "sourceHydrator"), "drySource"), fn);
     for (size_t i = 0; i < json_array_size(sources); i++)
         visit_argo(o, spec, json_array_get(sources, i), fn);
 }
