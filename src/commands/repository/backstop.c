@@ -31,7 +31,7 @@ struct item {
     struct item *twin; /* the source of the other version that is equal to it; NULL: it changed */
     struct item *next_at_place;
     bool has_values;
-    bool has_load_balancer; /* its values describe such a Service */
+    bool has_load_balancer; /* its values describe such a Service, or come from elsewhere */
     bool exceeds_limit;
 };
 
@@ -95,11 +95,14 @@ static struct version version_of(const struct plan *p, enum side side, struct ar
         const struct unread_source *s = &list.sources[i];
         /* This also knows the values that a release takes from other objects. */
         const struct unrendered *u = unrendered_find(unrendered_of(p), s->object);
+        const bool may_hide_values =
+            json_object_get(json_object_get(s->document, "spec"), "valuesFrom") != NULL;
 
         items[i] = (struct item){.source = s,
                                  .side = side,
                                  .place = arena_printf(a, "%s\n%s", s->name, s->object),
-                                 .has_load_balancer = u != NULL && u->has_load_balancer};
+                                 .has_load_balancer =
+                                     may_hide_values || (u != NULL && u->has_load_balancer)};
     }
     return (struct version){.items = items, .count = list.count};
 }

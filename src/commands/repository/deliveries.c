@@ -95,7 +95,7 @@ struct string_list deliveries_lost(const struct delivery_list *old, const struct
             continue;
         messages.items[messages.count++] = arena_printf(
             a,
-            "%s may no longer deploy %s (%s), which can delete it from the cluster. Check its name, source, path, destination, plugin, generators and ignored files. If that is intended, remove the object from the files too.",
+            "%s may no longer deploy %s (%s), which can delete it from the cluster. Check its name, source, path, destination, plugin, generators and ignored files. If that is intended and nothing else deploys the object, remove it from the files too.",
             d->deployer, d->object, file);
     }
     return messages;

@@ -144,40 +144,63 @@ static struct our_object *add(struct ours *all, const struct document *d)
     return o;
 }
 
+/* Several clusters can have their own copy of a Service. */
+static bool is_same_service(const json_t *a, const json_t *b)
+{
+    return str_eq(json_member_text(a, "kind"), json_member_text(b, "kind")) &&
+           str_eq(repository_meta_text(a, "name"), repository_meta_text(b, "name"));
+}
+
 void ours_note_namespace(struct ours *all, const char *name, const struct our_object *inside)
 {
-    struct our_object *n = map_find_str(&all->namespaces, name);
+    struct used_namespace *n = map_find_str(&all->namespaces, name);
 
     if (*name == '\0')
         return;
     if (n == NULL) {
         n = arena_alloc(all->arena, sizeof(*n));
-        n->service = inside->service;
         (void)map_put_str(&all->namespaces, arena_strdup(all->arena, name), n);
-    } else if (n->service != inside->service) {
-        n->service = NULL;
     }
+    if (inside == NULL)
+        return;
+    if (!n->has_ours)
+        n->object = (struct our_object){.is_needed = true, .service = inside->service};
+    else if (!is_same_service(n->object.service, inside->service))
+        n->object.service = NULL;
+    n->has_ours = true;
 }
 
-/* A release can install its chart in another namespace than its own. */
-static void note_namespaces(struct ours *all, const struct our_object *o)
+/* A release can install its chart in another namespace than its own. `o` may be NULL. */
+static void note_namespaces(struct ours *all, const json_t *doc, const struct our_object *o)
 {
-    const json_t *spec = json_object_get(o->built, "spec");
+    const json_t *spec = json_object_get(doc, "spec");
 
-    ours_note_namespace(all, namespace_of(o->built), o);
+    ours_note_namespace(all, repository_meta_text(doc, "namespace"), o);
     ours_note_namespace(all, json_member_text(spec, "targetNamespace"), o);
     ours_note_namespace(all, json_member_text(json_object_get(spec, "destination"), "namespace"),
                         o);
 }
 
+static bool disables_pruning(const json_t *doc, const char *field)
+{
+    const json_t *pairs = json_object_get(json_object_get(doc, "metadata"), field);
+
+    return str_eq(json_member_text(pairs, "kustomize.toolkit.fluxcd.io/prune"), "disabled");
+}
+
 void ours_add_namespace(struct ours *all, const struct document *d, const char *name)
 {
-    struct our_object *n = map_find_str(&all->namespaces, name);
+    struct used_namespace *n = map_find_str(&all->namespaces, name);
 
     if (n == NULL)
         return;
-    n->built = d->json;
-    put(all, d->json, n);
+    if (disables_pruning(d->json, "labels") || disables_pruning(d->json, "annotations")) {
+        n->is_protected = true;
+        return;
+    }
+    n->object.built = d->json;
+    if (n->has_ours)
+        put(all, d->json, &n->object);
 }
 
 static bool is_selectorless(const json_t *doc)
@@ -196,6 +219,8 @@ static void add_if_ours(struct ours *all, const struct repository *r, const stru
 {
     struct our_object *o;
 
+    if (unrendered_is_release(d->json)) /* its chart may have a load balancer by default */
+        note_namespaces(all, d->json, NULL);
     if (!ours_by_itself(r, d->json))
         return;
     o = add(all, d);
@@ -204,7 +229,7 @@ static void add_if_ours(struct ours *all, const struct repository *r, const stru
     all->has_unnamed_selectorless |= is_selectorless(d->json) && is_unnamed(d->json);
     if (!manifest_is_config(d->json) && !release_installs_load_balancer(d->json))
         o->service = d->source != NULL ? d->source : d->json;
-    note_namespaces(all, o);
+    note_namespaces(all, d->json, o);
     if (manifest_is_core(d->json, OBJ_SERVICE))
         add_need(all, (struct need){"Endpoints", repository_meta_text(d->json, "name")},
                  namespace_of(d->json), o);

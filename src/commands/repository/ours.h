@@ -9,8 +9,8 @@
 
 struct our_object {
     const json_t *built; /* as it reaches the cluster, as far as that is known */
-    /* It is ours only because another object needs it: it has the endpoints of a Service, or the
-     * password of a BGPPeer. */
+    /* It is ours only because another object needs it: it has the endpoints of a Service or the
+     * password of a BGPPeer, or it is a Namespace. */
     bool is_needed;
     /* The only Service or chart that depends on it, before the build. That may be the object
      * itself. It is NULL if any Service may depend on it. */
@@ -20,13 +20,18 @@ struct our_object {
     uint64_t needs_digest;
 };
 
+/* A namespace into which the files deploy something. */
+struct used_namespace {
+    struct our_object object; /* without `built` if the files do not have the Namespace */
+    bool has_ours;            /* otherwise it may still have the Service of some chart */
+    bool is_protected;        /* Flux never deletes it */
+};
+
 struct ours {
     struct arena *arena;
     struct map by_document; /* the address of a json_t -> struct our_object */
     struct map needs;       /* "KIND NAMESPACE/NAME" -> the struct our_object that needs it */
-    /* Those with one of our objects: name -> struct our_object, without `built` until
-     * ours_add_namespace has got the Namespace. */
-    struct map namespaces;
+    struct map namespaces;  /* name -> struct used_namespace */
     /* A LoadBalancer Service lacks a selector, or also has a placeholder in its name. */
     bool has_selectorless, has_unnamed_selectorless;
     /* Digests of the endpoints that name none of our Services: those without and those with a
@@ -38,7 +43,7 @@ struct ours {
 struct ours ours_of(const struct repository *r);
 void ours_done(struct ours *all);
 
-/* Notes that the object is deleted with that namespace, which may be "". */
+/* Notes that a namespace is used. `name` may be "", and `inside` is NULL for unknown contents. */
 void ours_note_namespace(struct ours *all, const char *name, const struct our_object *inside);
 /* Makes a Namespace ours if it contains one of our objects. `name` is its name in the cluster. */
 void ours_add_namespace(struct ours *all, const struct document *d, const char *name);

@@ -212,7 +212,7 @@ struct string_list overlays_lost(const struct delivery_list *old, const struct d
         if (in != NULL)
             messages.items[messages.count++] = arena_printf(
                 a,
-                "%s no longer includes %s (%s), which can delete it from the cluster. If that is intended, remove the object from the files too, or pass only the directories that are deployed.",
+                "%s no longer includes %s (%s), which can delete it from the cluster. If that is intended and nothing else deploys the object, remove it from the files too. You can also pass only the directories that are deployed.",
                 old->kustomizations[i].name, in->object,
                 (const char *)map_find_str(&c.new.files, in->object));
     }

@@ -134,6 +134,16 @@ bool patch_may_select_kind(const json_t *target, const json_t *body, const char 
     return may_match(json_member_text(target != NULL ? target : body, "kind"), kind);
 }
 
+bool patch_removes_a_namespace(const json_t *target, const json_t *body)
+{
+    const char *kind = json_member_text(target != NULL ? target : body, "kind");
+    bool removes = str_eq(json_member_text(body, "$patch"), "delete");
+
+    for (size_t i = 0; i < json_array_size(body); i++)
+        removes |= str_eq(json_member_text(json_array_get(body, i), "path"), "/metadata/name");
+    return removes && *kind != '\0' && may_match(kind, object_kind_name(OBJ_NAMESPACE));
+}
+
 const char *patch_selected_name(const json_t *target, const json_t *body)
 {
     const char *name =

@@ -12,6 +12,8 @@ bool patch_concerns_us(const json_t *target, const json_t *body);
 bool patch_is_for_workload(const json_t *target);
 /* Whether it may select an object of this kind. */
 bool patch_may_select_kind(const json_t *target, const json_t *body, const char *kind);
+/* Whether it deletes or renames a Namespace. */
+bool patch_removes_a_namespace(const json_t *target, const json_t *body);
 /* The only name that it can select, or NULL. */
 const char *patch_selected_name(const json_t *target, const json_t *body);
 /* For a patch whose object is not known. `kind` is a regular expression, or "" for any kind. */

@@ -50,16 +50,19 @@ static void note_all_withheld(struct repository *r, const struct ours *ours,
     }
 }
 
-/* The files need not have a Namespace, but must not lose it while it has one of our objects. */
+/* The files need not have a Namespace, but must not lose it while they deploy something into it. */
 static void note_namespaces(struct repository *r, const struct ours *ours)
 {
     MAP_EACH (&ours->namespaces, e) {
-        const struct our_object *namespace = e->value;
-        struct unrendered *u = repository_note_lasting(
-            r, arena_printf(r->arena, "Namespace %s", (const char *)e->key),
-            "is no longer deployed by these files. Its deletion would also delete the Services or the load balancer configuration that remain in it. Restore it, or make sure that it is not pruned.");
+        const struct used_namespace *n = e->value;
+        struct unrendered *u;
 
-        u->is_withheld = namespace->built == NULL;
+        if (n->is_protected && n->object.built == NULL)
+            continue;
+        u = repository_note_lasting(
+            r, arena_printf(r->arena, "Namespace %s", (const char *)e->key),
+            "is still in use, but these files no longer deploy it. If it is pruned, Kubernetes deletes the Services and the configuration in it. Restore it, or review the change.");
+        u->is_withheld = n->object.built == NULL;
     }
 }
 

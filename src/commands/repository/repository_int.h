@@ -78,7 +78,7 @@ struct repository {
     /* Objects that may be ours (ours.h), but are not among the documents: they have a placeholder,
      * or an operator makes a Secret from them. */
     struct document_list unresolved;
-    struct document_list namespaces; /* as they are written; only with `compares` */
+    struct document_list namespaces; /* with the patches that remove one; only with `compares` */
 
     /* The current input. */
     const char *root; /* the folder that the user named, or NULL */

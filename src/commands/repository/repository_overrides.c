@@ -9,7 +9,9 @@
 #include "repository/deployed_folders.h"
 #include "repository/needed_patches.h"
 #include "repository/ours.h"
+#include "repository/patch_scope.h"
 #include "repository/placeholder.h"
+#include "repository/placements.h"
 #include "repository/repository_int.h"
 #include "repository/unread_file.h"
 
@@ -23,7 +25,8 @@ static void keep(struct repository *r, struct document_list *list, json_t *doc, 
         (struct document){.json = json_incref(doc),
                           .file = arena_strdup(r->arena, file),
                           .folder = r->is_in_folder ? r->folder : NO_FOLDER,
-                          .is_patch = r->is_patch};
+                          .is_patch = r->is_patch,
+                          .target = r->target};
 }
 
 void repository_keep_for_deliveries(struct repository *r, json_t *doc, const char *file)
@@ -32,7 +35,8 @@ void repository_keep_for_deliveries(struct repository *r, json_t *doc, const cha
         keep(r, &r->deployers, doc, file);
     else if (!r->is_patch && ours_makes_secret(doc))
         keep(r, &r->unresolved, doc, file);
-    else if (!r->is_patch && r->compares && manifest_is_core(doc, OBJ_NAMESPACE))
+    else if (r->compares && (r->is_patch ? patch_removes_a_namespace(r->target, doc)
+                                         : manifest_is_core(doc, OBJ_NAMESPACE)))
         keep(r, &r->namespaces, doc, file);
 }
 
@@ -69,6 +73,7 @@ struct overrides {
     struct repository *repository;
     struct ours *ours;
     struct folder_tree *tree;
+    struct placements placements;
     const struct cargo **cargo; /* by folder */
     bool *is_deployed;          /* by folder: a deployer is certain to apply it */
     const struct document *deployer;
@@ -300,7 +305,7 @@ static void note_needed_patches(struct overrides *o, const struct source *s)
     patches = needed_patches(needed, s->settings);
     u = repository_note_lasting(
         r, repository_name_object(r, o->deployer->json, o->deployer->file),
-        "patches the endpoints of a Service or the password of a BGPPeer, and such a patch was added, changed or removed. Render both versions, and compare the output.");
+        "patches a Namespace, the endpoints of a Service or the password of a BGPPeer, and such a patch was added, changed or removed. Render both versions, and compare the output.");
     if (json_array_size(patches) > 0)
         repository_digest(u, &r->folders[folders.items[0]], patches);
     if (placeholder_in(patches) != SKIP_NONE)
@@ -334,8 +339,8 @@ static void visit_argo(struct overrides *o, const json_t *spec, const json_t *so
     json_t *kustomize = json_object_get(source, "kustomize");
     CLEANUP(json_decrefp)
     json_t *settings = json_is_object(kustomize) ? json_copy(kustomize) : json_object();
-    const bool recurses = json_is_true(json_object_get(directory, "recurse")) ||
-                          json_object_get(source, "plugin") != NULL;
+    const json_t *plugin = json_object_get(source, "plugin");
+    const bool recurses = json_is_true(json_object_get(directory, "recurse")) || plugin != NULL;
     const bool has_filter = json_object_get(directory, "include") != NULL ||
                             json_object_get(directory, "exclude") != NULL;
     const uint64_t cluster =
@@ -344,7 +349,8 @@ static void visit_argo(struct overrides *o, const json_t *spec, const json_t *so
     const struct source s = {
         .where = {json_member_text(source, "path"), o->deployer->folder, recurses},
         .settings = settings,
-        .route = repository_hash_json(cluster, json_object_get(source, "plugin")),
+        .route = plugin != NULL ? hash_text(hash_u64(cluster, 1), json_member_text(plugin, "name"))
+                                : cluster,
         .filter = has_filter ? directory : NULL,
         .skips_kustomize = has_filter || json_is_true(json_object_get(directory, "recurse")),
     };
@@ -380,63 +386,49 @@ static void add_deployer_as_cargo(struct overrides *o, const struct source *s)
         add_cargo(o, o->deployer);
 }
 
-struct name_link {
-    const char *name;
-    const struct name_link *next;
-};
-
-static void note_target_namespaces(struct overrides *o, const struct source *s)
+static void note_placements(struct overrides *o, const struct source *s)
 {
     const struct folder_set folders = deployed_folders(o->tree, s->where);
+    const bool is_certain = !deployed_path_is_unknown(s->where.path);
 
-    for (size_t i = 0; i < folders.count; i++) {
-        for (const struct cargo *c = o->cargo[folders.items[i]]; c != NULL; c = c->next) {
-            if (c->ours == NULL)
-                continue;
-            ours_note_namespace(o->ours, json_member_text(s->settings, "targetNamespace"), c->ours);
-            ours_note_namespace(o->ours, json_member_text(s->settings, "namespace"), c->ours);
-        }
-    }
+    placements_add(&o->placements, folders, json_member_text(s->settings, "targetNamespace"),
+                   is_certain && repository_is_flux(o->deployer->json));
+    placements_add(&o->placements, folders, json_member_text(s->settings, "namespace"), is_certain);
 }
 
-/* The field `namespace` of a kustomization.yaml replaces the name of each Namespace below it.
- * Returns these names by folder. */
-static struct name_link **renamings_of(const struct overrides *o)
+/* Kustomize's patches are not applied to Namespaces. */
+static void note_namespace_patch(struct repository *r, const struct document *patch)
 {
-    struct repository *r = o->repository;
-    struct name_link **names = arena_calloc(r->arena, r->folder_count, sizeof(void *));
+    const struct repository_folder *f = &r->folders[patch->folder];
+    struct unrendered *u = repository_note_unevaluated(
+        r,
+        arena_printf(
+            r->arena,
+            "%s%skustomization.yaml has a patch that deletes or renames a Namespace, and such a patch was added, changed or removed. Render both versions, and compare the output.",
+            f->name, *f->name != '\0' ? "/" : ""));
 
-    for (int i = 0; i < (int)r->folder_count; i++) {
-        const char *name = json_member_text(r->folders[i].kustomization.json, "namespace");
-        const struct folder_set folders =
-            *name != '\0' ? included_folders(o->tree, i) : (struct folder_set){0};
-
-        for (size_t k = 0; k < folders.count; k++) {
-            const struct name_link link = {name, names[folders.items[k]]};
-
-            names[folders.items[k]] = arena_memdup(r->arena, &link, sizeof(link));
-        }
-    }
-    return names;
+    u->is_indirect = true;
+    u->digest = repository_hash_json(repository_hash_json(HASH_START, patch->json), patch->target);
 }
 
-/* Kubernetes deletes our objects with their Namespace. */
 static void add_namespaces_as_cargo(struct overrides *o)
 {
-    const struct repository *r = o->repository;
-    struct name_link **renamings = renamings_of(o);
+    struct repository *r = o->repository;
 
+    o->placements = placements_of(r, o->ours, o->tree);
     for (size_t i = 0; i < r->deployers.count; i++)
-        each_source(o, &r->deployers.items[i], note_target_namespaces);
+        each_source(o, &r->deployers.items[i], note_placements);
+    for (int i = 0; i < (int)r->folder_count; i++) {
+        for (const struct cargo *c = o->cargo[i]; c != NULL; c = c->next)
+            placements_note_object(&o->placements, i, c->ours);
+    }
     for (size_t i = 0; i < r->namespaces.count; i++) {
         const struct document *d = &r->namespaces.items[i];
-        const struct name_link own = {.name = repository_meta_text(d->json, "name")};
-        const struct name_link *names = d->folder != NO_FOLDER ? renamings[d->folder] : NULL;
 
-        if (is_left_out(r, d->file))
-            continue;
-        for (const struct name_link *l = names != NULL ? names : &own; l != NULL; l = l->next)
-            ours_add_namespace(o->ours, d, l->name);
+        if (d->is_patch)
+            note_namespace_patch(r, d);
+        else if (!is_left_out(r, d->file))
+            placements_note_namespace(&o->placements, d);
         if (ours_find(o->ours, d->json) != NULL)
             add_cargo(o, d);
     }
