@@ -61,6 +61,11 @@ class Cluster(Crowd):
         with contextlib.suppress(OSError, ValueError):  # it is starting
             return ask(self.path(name, "sock"))
 
+    def members(self, name):
+        exited = {other: self.log(other)[-1:] for other, process in self.programs.items() if process.poll() is not None}
+        assert not exited, "these speakers have exited"
+        return super().members(name)
+
     def put_gossip_first(self, pid):
         """Gives a speaker's rules process only spare CPU time. On real nodes, it cannot take that of the other speakers."""
         child = only_child(pid, PATIENCE)
@@ -150,6 +155,7 @@ def test_scale_up_failover_and_rolling_restart():
         for name in sorted(set(before.values()))[:5]:
             cluster.restart(name)
             assert broken(connections) == 0
+            cluster.until_rules_answer()
         cluster.tell("five restarts have broken no connection")
 
         cluster.grow_to(NODES)
