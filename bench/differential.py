@@ -9,8 +9,8 @@
 
 The exit status is 1 if a connection breaks, hangs or gets another's data only with the defaults, or if the defaults lose a long
 connection whose Pod lives. It is also 1 if a closed connection stays in conntrack or in the status, or if a connection that counts as
-protected or kept is lost. These faults go to stdout, and the events go to stderr. A hang is only counted if the previous
-connection from that port was reset during an outage.
+protected or kept is lost. These faults go to stdout, and the events go to stderr. A hang is only counted if it meets an
+earlier connection from that port, which was reset during an outage.
 """
 import argparse
 import collections

@@ -102,6 +102,7 @@ class Client:
         self.closed: dict[Flow, str] = {}  # when and how, if their latest connection has ended without a failure
         self.is_in_outage = False
         self.reset_in_outage: set[Flow] = set()  # of `closed`
+        self.unheard_resets: dict[Flow, set[str]] = {}  # the Pods whose latest connection from that port was reset in an outage
         self.is_resting = False
         self.unproven: dict[Slot, float] = {}  # the deadlines of a check
         self.ended: set[str] = set()  # Pods that the current event has ended
@@ -229,7 +230,8 @@ class Client:
         details = "\n        ".join(filter(None, lines))
         self.failures.append(Failure(slot.service, slot.kind, harm, slot.flow, has_ended, details, bool(slot.pod), entries,
                                      sends_only_fin=slot.is_ending and slot.ending == CLOSING,
-                                     follows_lost_reset=slot.follows_lost_reset))
+                                     follows_lost_reset=slot.follows_lost_reset,
+                                     has_older_lost_reset=bool(self.unheard_resets.get(slot.flow))))
         self.unproven.pop(slot, None)
         if slot.kind in RECURRING:  # the nodes remember a broken connection, which would fail this port in later events, too
             slot.source = slot.source[0], next(self.ports)
@@ -262,6 +264,7 @@ class Client:
             stream.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             if self.is_in_outage:
                 self.reset_in_outage.add(slot.flow)
+                self.unheard_resets.setdefault(slot.flow, set()).add(slot.pod)
             self._finish(slot)
         elif slot.is_ending and slot.ending == CLOSING:
             slot.due = 0
@@ -299,6 +302,7 @@ class Client:
                 return
             if not slot.pod:
                 slot.pod, slot.answered = pod, now
+                self.unheard_resets.get(slot.flow, set()).discard(pod)
                 if slot.kind in RECURRING:
                     slot.ends = now + (PAUSES_S[REUSING] if slot.kind == REUSING else random.uniform(*LIFE_S))
                 elif slot.kind == DOWNLOADING:

@@ -33,6 +33,7 @@ class Failure:
     entries: typing.Sequence["Entry"] = ()
     sends_only_fin: bool = False
     follows_lost_reset: bool = False  # the client reset the previous connection from this port during an outage
+    has_older_lost_reset: bool = False  # it did so with the latest one to some other Pod
 
 
 @dataclasses.dataclass(frozen=True)
@@ -104,8 +105,12 @@ def meets_time_wait(failure: Failure, outcome: Outcome) -> bool:
 
 
 def meets_lost_reset(failure: Failure, _outcome: Outcome) -> bool:
-    """`lost-reset` in docs/internals/guarantees.md: a node that has missed the reset still tracks the previous connection."""
-    return failure.harm == Harm.HUNG and failure.follows_lost_reset
+    """`lost-reset` in docs/internals/guarantees.md: a node that has missed the reset still tracks an earlier connection.
+
+    If later ones have used other nodes, that entry does no harm until the IP returns. Its Pod must then still have the socket."""
+    open_pods = {entry.translated[2] for entry in failure.entries if entry.socket == "ESTAB"}
+    has_stale_socket = len(open_pods) > failure.was_established
+    return failure.harm == Harm.HUNG and (failure.follows_lost_reset or (failure.has_older_lost_reset and has_stale_socket))
 
 
 # Each allowance must be a case that docs/differences.md lists, or one that plain kube-proxy has too.

@@ -123,6 +123,17 @@ def test_an_earlier_socket_can_turn_an_allowed_reset_into_a_hang():
 
 
 @pytest.mark.parametrize("harm", Harm)
+def test_an_older_reset_excuses_a_hang_only_if_its_pod_still_has_the_socket(harm):
+    def entry(pod, socket="ESTAB"):
+        return Entry("oak", "ESTABLISHED", RESET.flow, (*RESET.flow[:2], pod), socket=socket)
+
+    own, stale = entry("198.18.2.2"), entry("198.18.3.2")
+    assert reasons([but(harm=harm, has_older_lost_reset=True, entries=[own, stale])], []) == [ONLY] * (harm != Harm.HUNG)
+    assert reasons([but(harm=harm, has_older_lost_reset=True, entries=[own, own, entry("198.18.3.2", "")])], []) == [ONLY]
+    assert reasons([but(harm=harm, entries=[own, stale])], []) == [ONLY]
+
+
+@pytest.mark.parametrize("harm", Harm)
 def test_a_reset_during_an_outage_excuses_only_a_hang_of_the_next_connection(harm):
     assert reasons([but(harm=harm, follows_lost_reset=True)], []) == [ONLY] * (harm != Harm.HUNG)
     assert reasons([but(harm=harm)], []) == [ONLY]
