@@ -157,11 +157,12 @@ class Events:
         time.sleep(PROTECTED_S + 1)
 
     def _excuse_unprotected(self, node: str) -> set[Flow]:
-        """No other node can adopt a connection that is young, or whose Pod is on its entry node or lacks the clients' link."""
+        """No other node can adopt a connection that is young, or whose Pod is on its entry node or lacks the clients' link. Nor does
+        a node keep the shadows of its Pods while its tests fail."""
         old = self.client.flows(answered_before=min(time.monotonic(), self.disturbed_since) - PROTECTED_S)
         young = self.site.entering_through(node) - old
         local = {flow for flow in self.site.entering_through(node, only_to_own_pods=True) if self.entry_nodes.get(flow, node) == node}
-        unprotected = young | local | self.site.beyond_the_dmz(node)
+        unprotected = young | local | self.site.beyond_the_dmz(node) | self.site.leading_to(node, self.failing_tests)
         self.outcome.through_dead_node |= unprotected
         return unprotected
 

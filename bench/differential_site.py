@@ -117,6 +117,10 @@ class Site:
                 if (entry.state not in ("SYN_SENT", "TIME_WAIT", "CLOSE") or only_seems_closed(entry, live))
                 and (not only_to_own_pods or entry.translated[0] == entry.flow[0] or self._has_pod(node, entry.translated[2]))}
 
+    def leading_to(self, node: str, pod_nodes: set[str]) -> set[Flow]:
+        """The node's connections whose Pod is on one of those nodes."""
+        return {entry.flow for entry in self.state.entries(node) if any(self._has_pod(other, entry.translated[2]) for other in pod_nodes)}
+
     def beyond_the_dmz(self, node: str) -> set[Flow]:
         """The node's DMZ connections whose Pod's node lacks that link."""
         return {entry.flow for entry in self.state.entries(node)
