@@ -10,10 +10,12 @@ import shutil
 import subprocess
 import tempfile
 
+import roots
+
 from source import CACHE
 
 HOME = CACHE / "podman"
-BASE = "localhost/debian:12"
+BASE = "localhost/debian:bookworm"
 CONFIG = f"""[containers]
 netns = "host"
 default_sysctls = []
@@ -46,6 +48,6 @@ def write(folder):
 def _import_base(podman):
     settings = [f"--change=ENV {name}={value}" for name, value in os.environ.items() if name.startswith(("CCACHE_", "LANG", "LC_"))]
     with tempfile.TemporaryDirectory(dir=HOME) as scratch:
-        subprocess.run(["unshare", "--mount", "debootstrap", "--variant=minbase", "bookworm", f"{scratch}/root"], check=True)
+        roots.install_debian_12(f"{scratch}/root")
         subprocess.run(["tar", "-cf", f"{scratch}/root.tar", "-C", f"{scratch}/root", "--exclude=*.deb", "."], check=True)
         subprocess.run([podman, "import", *settings, f"{scratch}/root.tar", BASE], check=True)

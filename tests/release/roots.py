@@ -30,6 +30,14 @@ def debian(release):
     return folder
 
 
+def install_debian_12(folder, *options):
+    """A minimal system that can install packages. Like the installer and the official image, it has the security archive."""
+    subprocess.run(["unshare", "--mount", "debootstrap", "--variant=minbase", *options, "bookworm", folder], check=True)
+    sources = pathlib.Path(folder, "etc/apt/sources.list")
+    main = sources.read_text()
+    sources.write_text(f"{main}deb {main.split()[1]}-security bookworm-security main\n")
+
+
 class Root:
     """A folder, or nothing, with the program as /steellb. Changes are kept in memory. Nothing is mounted in it, not even /proc."""
 

@@ -11,6 +11,7 @@ import subprocess
 import tempfile
 
 import pytest
+import roots
 
 from lab import releases
 from lab.programs import ROOT
@@ -18,7 +19,7 @@ from source import CACHE
 
 pytestmark = pytest.mark.portability
 
-BASE = CACHE / "debian-bookworm-bare"
+BASE = CACHE / "debian-12-bare"
 # How this machine reaches its package mirrors.
 NETWORK_FILES = ("/etc/resolv.conf", "/etc/hosts", "/etc/pip.conf", "/usr/local/share/ca-certificates")
 NETWORK_VARIABLES = ("http_proxy", "https_proxy", "no_proxy", "PIP_INDEX_URL")
@@ -57,8 +58,7 @@ def base():
     if not BASE.exists():
         CACHE.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=CACHE) as scratch:
-            subprocess.run(["unshare", "--mount", "debootstrap", "--variant=minbase", "--include=make,ccache", "bookworm",
-                            f"{scratch}/root"], check=True)
+            roots.install_debian_12(f"{scratch}/root", "--include=make,ccache")
             pathlib.Path(scratch, "root").rename(BASE)
     return BASE
 
