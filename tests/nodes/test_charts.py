@@ -47,6 +47,8 @@ def test_an_address_is_given_and_answered(lab, source):
             check_status(lab, pod)
             check_log(lab, pod, source)
         if source.startswith("theirs"):
+            [controller] = (pod["metadata"]["name"] for pod in pods if not is_speaker(pod))
+            assert "ends the hold of an IP" in lab.kubectl("logs", "-n", NAMESPACE, controller)
             assert {pod["spec"]["containers"][0]["resources"]["requests"]["cpu"] for pod in pods if is_speaker(pod)} == {"100m"}
         if source in ("ours", "full"):
             texts = ("open TCP connections survive", "new connections avoid dead nodes", "ping gets no answer")

@@ -929,7 +929,10 @@ void reconciler_start(struct reconciler *r)
         {.kind = OBJ_SERVICE_L2_STATUS,
          .namespace = namespace,
          .is_unstored = true,
-         .need = KUBE_NEEDED_BY_NONE},
+         .need = KUBE_NEEDED_BY_NONE,
+         /* MetalLB's roles do not allow it. */
+         .loss =
+             "the controller cannot watch this resource, so a restart of the speakers ends the hold of an IP that another host uses"},
     };
     const struct kube_watch_options options = {
         .selections = all,

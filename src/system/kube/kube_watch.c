@@ -479,7 +479,9 @@ static void note_refused(struct subscription *s, const struct reflect_action *a)
     bool is_news = s->lack.status == 0;
 
     s->is_complete = false;
-    if (s->selection.is_of_others)
+    if (is_news && s->selection.loss != NULL)
+        log_info(s->selection.loss, F_S("kind", kind_name(s)), F_U("status", a->status));
+    if (s->selection.is_of_others || s->selection.loss != NULL)
         s->lack.status = a->status;
     else
         kube_lack_begin(&s->lack, kind_name(s), a->status, a->text);

@@ -42,6 +42,9 @@ struct kube_selection {
     bool prefers_metadata;
     enum kube_need need;
     bool is_of_others; /* a type of another project, whose absence is not reported */
+    /* Set if a supported setup refuses it. This sentence says what is lost, and replaces the
+     * warning. */
+    const char *loss;
 };
 
 typedef void (*kube_name_fn)(void *arg, const char *namespace, const char *name);
