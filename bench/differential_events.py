@@ -509,6 +509,8 @@ class Events:
         """Without MED failover, the router would keep the node's routes for the hold time."""
         self.outcome.has_lost_power = True
         set_failover(self.cluster, "med")
+        wait(lambda: all("medFailover" in self.site.state.status(node, "bgp") for node in self.cluster.nodes),
+             "all speakers have the setting")  # after a pause, a node's watch can be late
         with self._rebooting(is_sudden=True) as node:
             self._until_protected()
             if is_deleted:

@@ -92,10 +92,13 @@ class State:
         return {flow for flow, state in self._sockets().items() if state != "TIME-WAIT"}
 
     def forwarding(self, node: str) -> dict:
+        return self.status(node, "connectionForwarding")
+
+    def status(self, node: str, part: str) -> dict:
         """That part of the speaker's status. It is empty while the speaker starts."""
         try:
             [pid] = processes(self.cluster, self.cluster.speaker(node))
-            return dict(ask(f"/proc/{pid}/root/run/steellb/speaker.sock").get("connectionForwarding") or {})
+            return dict(ask(f"/proc/{pid}/root/run/steellb/speaker.sock").get(part) or {})
         except (OSError, ValueError):
             return {}
 
