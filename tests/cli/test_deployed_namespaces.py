@@ -32,6 +32,7 @@ CONTENTS = {
     "a Service with a variable": ("shop", {"apps/web.yaml": inside(web(loadBalancerIP="${IP}"))}, 4),
     "the pools": (SYSTEM, {}, 4),
     "a chart": ("shop", {"apps/a.yaml": inside(release(VALUES))}, 4),
+    "a chart with unknown values": ("shop", {"apps/a.yaml": inside(release({}, valuesFrom=[{"name": "a"}]))}, 4),
     "the target of a chart": ("shop", {"apps/a.yaml": release(VALUES, targetNamespace="shop")}, 4),
     "Kustomize": ("shop", {"apps/kustomization.yaml": {"resources": ["web.yaml"], "namespace": "shop"}}, 4),
     "Kustomize and a variable": ("shop", {"apps/web.yaml": web(loadBalancerIP="${IP}"),
@@ -69,6 +70,7 @@ def test_flux_never_deletes_a_protected_namespace(compare, loss):
     protected = {"spaces/o.yaml": annotated(namespace(), "kustomize.toolkit.fluxcd.io/prune", "disabled")}
     assert compare(BASE | protected, LOSSES[loss]("shop"), "removed").status == 0
     assert compare(BASE, protected, "protected").status == 0
+    assert compare(BASE | protected | {"clusters/spaces.yaml": argo("spaces", "spaces")}, LOSSES[loss]("shop"), "Argo CD").status == 4
 
 
 BASE = {"apps/web.yaml": inside(web())} | deployed("shop")

@@ -209,6 +209,34 @@ def test_a_harmless_change_is_approved(compare, base, change):
     assert compare(base, change).status == 0
 
 
+RELEASES = {"inline": (release(VALUES), 4), "valuesFrom": (release({}, valuesFrom=[{"name": "a"}]), 4), "unrelated": (release({"a": 1}), 0)}
+
+
+def release_patch(path):
+    return [{"target": {"kind": "HelmRelease"}, "patch": f"[{{op: add, path: {path}, value: b}}]"}]
+
+
+@pytest.mark.parametrize(("o", "status"), RELEASES.values(), ids=RELEASES)
+def test_a_release_is_installed_anew(compare, o, status):
+    def built(**fields):
+        return {"apps/kustomization.yaml": {"resources": ["web.yaml"], **fields}}
+
+    def deployed(**spec):
+        return {"clusters/apps.yaml": flux("apps", "./apps", **spec)}
+
+    base = {"apps/web.yaml": o} | built()
+    changes = {"namespace": built(namespace="b"), "prefix": built(namePrefix="b"), "target": deployed(targetNamespace="b"),
+               "patch": built(patches=release_patch("/spec/releaseName")), "Flux": deployed(patches=release_patch("/spec/releaseName")),
+               "no deployer": {"clusters/apps.yaml": None}}
+    assert {name: compare(base, change, name).status for name, change in changes.items()} == dict.fromkeys(changes, status)
+    for change in built(patches=release_patch("/spec/interval")), deployed(patches=release_patch("/spec/interval")):
+        assert compare(base, change, "interval").status == 0
+
+
+def test_a_variable_names_a_release(compare):
+    assert compare({"apps/a.yaml": release(VALUES, releaseName="${VALUE}")} | substituting("a"), substituting("b")).status == 4
+
+
 def password_secret(name="password", namespace=SYSTEM, password="a"):
     return {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name, "namespace": namespace},
             "type": "kubernetes.io/basic-auth", "stringData": {"password": password}}

@@ -95,8 +95,7 @@ static struct version version_of(const struct plan *p, enum side side, struct ar
         const struct unread_source *s = &list.sources[i];
         /* This also knows the values that a release takes from other objects. */
         const struct unrendered *u = unrendered_find(unrendered_of(p), s->object);
-        const bool may_hide_values =
-            json_object_get(json_object_get(s->document, "spec"), "valuesFrom") != NULL;
+        const bool may_hide_values = unrendered_has_values_elsewhere(s->document);
 
         items[i] = (struct item){.source = s,
                                  .side = side,

@@ -90,7 +90,7 @@ struct string_list deliveries_lost(const struct delivery_list *old, const struct
 
         if (d->is_guess && map_find_str(&certain, place_of(d, s.arena)) != NULL)
             continue;
-        if (d->deployer == NULL || file == NULL || supply_take(&s, d) ||
+        if (d->deployer == NULL || d->spares || file == NULL || supply_take(&s, d) ||
             map_put_str(&reported, d->deployer, &s) != NULL)
             continue;
         messages.items[messages.count++] = arena_printf(

@@ -15,6 +15,7 @@ struct delivery {
     const char *deployer; /* NULL for the entry that only says that the files have the object */
     uint64_t route;       /* a digest of the source, its filters and plugin, and the cluster */
     bool prunes;          /* the deployer deletes what it no longer applies */
+    bool spares;          /* it never deletes this object */
     bool is_guess;        /* its path has a placeholder */
 };
 

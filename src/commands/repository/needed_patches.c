@@ -53,7 +53,18 @@ static bool entry_may_select(json_t *needed, const json_t *entry)
     return documents_read_yaml(&s, stop_if_selected, needed, &err) < 0;
 }
 
-json_t *needed_patches(json_t *needed, const json_t *settings)
+static bool mentions_identity(const json_t *entry)
+{
+    CLEANUP(xfreep) char *text = json_dumps(entry, JSON_ENCODE_ANY);
+
+    for (size_t i = 0; text != NULL && i < RELEASE_IDENTITY_KEYS; i++) {
+        if (strstr(text, release_identity_keys[i]) != NULL)
+            return true;
+    }
+    return false;
+}
+
+json_t *needed_patches(json_t *needed, json_t *releases, const json_t *settings)
 {
     static const char *const keys[] = {"patches", "patchesStrategicMerge", "patchesJson6902"};
     json_t *found = json_array(), *entry;
@@ -62,7 +73,8 @@ json_t *needed_patches(json_t *needed, const json_t *settings)
     for (size_t k = 0; k < ARRAY_SIZE(keys); k++) {
         json_array_foreach(json_object_get(settings, keys[k]), i, entry)
         {
-            if (entry_may_select(needed, entry))
+            if (entry_may_select(needed, entry) ||
+                (mentions_identity(entry) && entry_may_select(releases, entry)))
                 (void)json_array_append(found, entry);
         }
     }

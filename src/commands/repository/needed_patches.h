@@ -11,5 +11,6 @@
 /* Adds an object to `needed`, which starts as an empty JSON object. */
 void needed_add(json_t *needed, const json_t *doc);
 
-/* Returns a new list with those patches of a Flux `spec` or an Argo CD `kustomize`. */
-json_t *needed_patches(json_t *needed, const json_t *settings);
+/* Returns a new list with those patches of a Flux `spec` or an Argo CD `kustomize`. `releases` is
+ * like `needed`, but a patch for one of those counts only if it may install the release anew. */
+json_t *needed_patches(json_t *needed, json_t *releases, const json_t *settings);

@@ -17,7 +17,7 @@ bool ours_is_load_balancer_service(const json_t *doc)
 bool ours_by_itself(const struct repository *r, const json_t *doc)
 {
     if (unrendered_is_release(doc))
-        return release_installs_load_balancer(doc) ||
+        return release_installs_load_balancer(doc) || unrendered_has_values_elsewhere(doc) ||
                unrendered_has_load_balancer(&r->unrendered, doc);
     return manifest_is_config(doc) || ours_is_load_balancer_service(doc) ||
            repository_makes_service(r, doc);
@@ -194,10 +194,9 @@ void ours_add_namespace(struct ours *all, const struct document *d, const char *
 
     if (n == NULL)
         return;
-    if (disables_pruning(d->json, "labels") || disables_pruning(d->json, "annotations")) {
-        n->is_protected = true;
-        return;
-    }
+    n->object.is_protected =
+        (n->object.built == NULL || n->object.is_protected) &&
+        (disables_pruning(d->json, "labels") || disables_pruning(d->json, "annotations"));
     n->object.built = d->json;
     if (n->has_ours)
         put(all, d->json, &n->object);

@@ -15,7 +15,8 @@ struct our_object {
     /* The only Service or chart that depends on it, before the build. That may be the object
      * itself. It is NULL if any Service may depend on it. */
     const json_t *service;
-    bool is_skipped; /* it has a placeholder, so the plan does not have it */
+    bool is_protected; /* a Namespace that Flux never deletes */
+    bool is_skipped;   /* it has a placeholder, so the plan does not have it */
     /* Of the objects that it needs, in any order, unless the plan has both it and them. */
     uint64_t needs_digest;
 };
@@ -24,7 +25,6 @@ struct our_object {
 struct used_namespace {
     struct our_object object; /* without `built` if the files do not have the Namespace */
     bool has_ours;            /* otherwise it may still have the Service of some chart */
-    bool is_protected;        /* Flux never deletes it */
 };
 
 struct ours {

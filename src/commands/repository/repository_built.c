@@ -53,11 +53,15 @@ static void note_all_withheld(struct repository *r, const struct ours *ours,
 /* The files need not have a Namespace, but must not lose it while they deploy something into it. */
 static void note_namespaces(struct repository *r, const struct ours *ours)
 {
+    bool has_argo = false;
+
+    for (size_t i = 0; i < r->deployers.count; i++)
+        has_argo |= !repository_is_flux(r->deployers.items[i].json);
     MAP_EACH (&ours->namespaces, e) {
         const struct used_namespace *n = e->value;
         struct unrendered *u;
 
-        if (n->is_protected && n->object.built == NULL)
+        if (n->object.is_protected && !has_argo)
             continue;
         u = repository_note_lasting(
             r, arena_printf(r->arena, "Namespace %s", (const char *)e->key),
@@ -81,6 +85,27 @@ static void note_hidden_endpoints(struct repository *r, const struct ours *ours,
     u->digest = digest;
 }
 
+/* The backstop sees these fields only as they are written, not as Kustomize builds them. */
+static void note_identity(struct repository *r, const struct ours *ours, const struct document *d)
+{
+    const json_t *spec = json_object_get(d->json, "spec");
+    CLEANUP(json_decrefp) json_t *identity = NULL;
+    struct unrendered *u;
+
+    if (!unrendered_is_release(d->json) || repository_is_deployer(d->json) ||
+        ours_find(ours, d->json) == NULL)
+        return;
+    identity = json_pack("[s, s]", repository_meta_text(d->json, "name"),
+                         repository_meta_text(d->json, "namespace"));
+    for (size_t i = 0; i < RELEASE_IDENTITY_KEYS; i++)
+        (void)json_array_append_new(identity,
+                                    json_string(json_member_text(spec, release_identity_keys[i])));
+    u = repository_note_lasting(
+        r, repository_name_object(r, d->source != NULL ? d->source : d->json, d->file),
+        "gets another name or namespace, so its Services may be replaced. Render both versions, and compare the output.");
+    u->digest = repository_hash_json(HASH_START, identity);
+}
+
 void repository_note_built(struct repository *r, const struct ours *ours)
 {
     note_all_withheld(r, ours, r->documents, r->document_count);
@@ -95,6 +120,7 @@ void repository_note_built(struct repository *r, const struct ours *ours)
         CLEANUP(xfreep) char *spec = NULL;
 
         note_hidden_endpoints(r, ours, &r->documents[i]);
+        note_identity(r, ours, &r->documents[i]);
         if (ours_is_load_balancer_service(doc))
             spec = json_dumps(json_object_get(doc, "spec"), JSON_SORT_KEYS);
         if (spec != NULL)

@@ -191,6 +191,8 @@ static void add_deliveries(struct overrides *o, const struct source *s, uint64_t
         for (const struct cargo *c = o->cargo[folders.items[i]]; c != NULL; c = c->next) {
             d.object = c->object;
             d.file = c->file;
+            d.spares =
+                c->ours != NULL && c->ours->is_protected && repository_is_flux(o->deployer->json);
             d.route = hash_u64(route_of(o, s, c, folders.items[i]), variant);
             deliveries_add(&r->unrendered.deliveries, d);
         }
@@ -291,6 +293,7 @@ static void note_needed_patches(struct overrides *o, const struct source *s)
     struct repository *r = o->repository;
     const struct folder_set folders = deployed_folders(o->tree, s->where);
     CLEANUP(json_decrefp) json_t *needed = json_object();
+    CLEANUP(json_decrefp) json_t *releases = json_object();
     CLEANUP(json_decrefp) json_t *patches = NULL;
     struct unrendered *u;
 
@@ -298,14 +301,16 @@ static void note_needed_patches(struct overrides *o, const struct source *s)
         for (const struct cargo *c = o->cargo[folders.items[i]]; c != NULL; c = c->next) {
             if (c->ours != NULL && c->ours->is_needed)
                 needed_add(needed, c->ours->built);
+            else if (c->ours != NULL && unrendered_is_release(c->ours->built))
+                needed_add(releases, c->ours->built);
         }
     }
-    if (json_object_size(needed) == 0)
+    if (json_object_size(needed) + json_object_size(releases) == 0)
         return;
-    patches = needed_patches(needed, s->settings);
+    patches = needed_patches(needed, releases, s->settings);
     u = repository_note_lasting(
         r, repository_name_object(r, o->deployer->json, o->deployer->file),
-        "patches a Namespace, the endpoints of a Service or the password of a BGPPeer, and such a patch was added, changed or removed. Render both versions, and compare the output.");
+        "patches a Namespace, the name of a release, the endpoints of a Service or the password of a BGPPeer, and such a patch was added, changed or removed. Render both versions, and compare the output.");
     if (json_array_size(patches) > 0)
         repository_digest(u, &r->folders[folders.items[0]], patches);
     if (placeholder_in(patches) != SKIP_NONE)

@@ -42,6 +42,13 @@ bool unrendered_is_release(const json_t *doc)
             json_object_get(spec, "patchesJson6902") != NULL);
 }
 
+const char *const release_identity_keys[] = {"releaseName", "targetNamespace", "storageNamespace"};
+
+bool unrendered_has_values_elsewhere(const json_t *doc)
+{
+    return json_object_get(json_object_get(doc, "spec"), "valuesFrom") != NULL;
+}
+
 /* --- the search in values --- */
 
 struct search {

@@ -51,6 +51,13 @@ void unrendered_list_done(struct unrendered_list *list);
  * of Gateways. */
 bool unrendered_is_release(const json_t *doc);
 
+/* Helm installs a release anew if one of these fields of its spec changes. */
+enum { RELEASE_IDENTITY_KEYS = 3 };
+extern const char *const release_identity_keys[RELEASE_IDENTITY_KEYS];
+
+/* Such a release may have a LoadBalancer Service, whatever its own values say. */
+bool unrendered_has_values_elsewhere(const json_t *doc);
+
 /* Adds an entry; the result is valid until the next call. */
 struct unrendered *unrendered_add(struct unrendered_list *list, const char *name);
 /* Adds a document to its digest, and the requests in it. `path`: where it is, or "". */
