@@ -16,6 +16,8 @@ ENV PATH=/usr/lib/ccache:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin
 # The dev container. The checkout that is mounted into it belongs to another user.
 FROM toolchain AS dev
 RUN /opt/steellb/deps demo suites peers check && git config --system safe.directory '*'
+# Debian's default compiler is too old, and an editor runs meson without make.
+ENV CC=clang-22
 
 FROM toolchain AS build
 ARG TARGETARCH
