@@ -13,7 +13,6 @@ import contextlib
 import json
 import os
 import pathlib
-import select
 import shutil
 import subprocess
 
@@ -201,12 +200,19 @@ class SystemdLab(kubelets.Lab):
 
     def reboot(self):
         """Runs `systemctl reboot`, and cuts the power when systemd has ended. Use boot() afterwards."""
-        systemd = os.pidfd_open(self.pids("systemd")[0])
+        stat = pathlib.Path(f"/proc/{self.pids('systemd')[0]}/stat")
+
+        def has_ended():
+            try:
+                return stat.read_text().rpartition(") ")[2].startswith("Z")
+            except OSError:
+                return True
+
         with subprocess.Popen(self.command_in_node("systemctl", "reboot"), env=netns.ENV):
-            has_ended = select.select([systemd], [], [], PATIENCE)[0]
-            os.close(systemd)
-            self.cut_power()
-        assert has_ended, "systemd does not end"
+            try:
+                until(has_ended, PATIENCE, "the end of systemd", step=0.005)
+            finally:
+                self.cut_power()
 
     def cut_power(self):
         """The cable goes first, so that the killed processes send nothing."""
