@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """130 real speakers with the chart's default features in one subnet. Connection forwarding is limited to 128 of them.
 
-The test needs both cores of a small machine for up to half an hour.
+The speakers saturate two cores for up to half an hour, and the first test often fails there. A speaker exits when its rules process
+starves, and a restart has sometimes reset one connection, for an unknown reason.
 """
 import contextlib
 import itertools
