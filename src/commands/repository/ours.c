@@ -194,6 +194,7 @@ void ours_add_namespace(struct ours *all, const struct document *d, const char *
 
     if (n == NULL)
         return;
+    /* Several clusters can have their own copy of the Namespace, and each must be protected. */
     n->object.is_protected =
         (n->object.built == NULL || n->object.is_protected) &&
         (disables_pruning(d->json, "labels") || disables_pruning(d->json, "annotations"));
@@ -250,8 +251,10 @@ static void add_if_stray(struct ours *all, const struct document *d)
     if (!(lacks_name ? all->has_selectorless : all->has_unnamed_selectorless))
         return;
     add(all, d)->is_needed = true;
-    *(lacks_name ? &all->unnamed_strays : &all->named_strays) +=
-        repository_hash_json(HASH_START, d->json);
+    if (lacks_name)
+        all->unnamed_strays += repository_hash_json(HASH_START, d->json);
+    else
+        all->named_strays += repository_hash_json(HASH_START, d->json);
 }
 
 static void add_if_needed(struct ours *all, const struct document *d, bool is_skipped)

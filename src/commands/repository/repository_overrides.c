@@ -337,6 +337,12 @@ static void visit_flux(struct overrides *o, const json_t *spec, source_fn fn)
               .route = repository_hash_json(origin, json_object_get(spec, "kubeConfig"))});
 }
 
+/* A plugin without a name also differs from no plugin, because Argo CD then discovers one. */
+static uint64_t hash_plugin(uint64_t digest, const json_t *plugin)
+{
+    return hash_text(hash_u64(digest, plugin != NULL), json_member_text(plugin, "name"));
+}
+
 static void visit_argo(struct overrides *o, const json_t *spec, const json_t *source, source_fn fn)
 {
     const json_t *destination = json_object_get(spec, "destination");
@@ -354,8 +360,7 @@ static void visit_argo(struct overrides *o, const json_t *spec, const json_t *so
     const struct source s = {
         .where = {json_member_text(source, "path"), o->deployer->folder, recurses},
         .settings = settings,
-        .route = plugin != NULL ? hash_text(hash_u64(cluster, 1), json_member_text(plugin, "name"))
-                                : cluster,
+        .route = hash_plugin(cluster, plugin),
         .filter = has_filter ? directory : NULL,
         .skips_kustomize = has_filter || json_is_true(json_object_get(directory, "recurse")),
     };
