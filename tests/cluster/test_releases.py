@@ -15,11 +15,13 @@ from lab.programs import PATIENCE, Cannot
 from lab.roles import STEELLB
 from lab.speakers import Speakers
 
-# What each of them does not have or does not grant. None lets the controller read a ServiceL2Status, which ends a new IP's hold.
+# What each of them does not have or does not grant.
 RELEASES = {"0.13.12": {"ServiceL2Status", "ServiceBGPStatus", "ConfigurationState", "IPAddressPool/status"},
             "0.14.9": {"ServiceBGPStatus", "ConfigurationState", "IPAddressPool/status"},
             "0.15.2": {"ConfigurationState"},
             METALLB: set()}
+# No release lets the controller read a ServiceL2Status. It says what that costs, instead of the warning that told() looks for.
+COST_FOR_HOLDS = "a restart of the speakers ends the hold of an IP"
 
 
 def install(plane, release):
@@ -55,11 +57,13 @@ def test_works_with_the_types_and_rights_of(release, net):
             speakers.until_owned("198.18.0.10", "oak")
             missing = RELEASES[release]
             speaker.until(lambda: told(speaker) == missing - {"IPAddressPool/status"}, "what the speaker does without")
-            for_controller = missing - {"ServiceBGPStatus"} | {"ServiceL2Status"} | ({"ConfigMap"} if release != METALLB else set())
+            for_controller = missing - {"ServiceL2Status", "ServiceBGPStatus"} | ({"ConfigMap"} if release != METALLB else set())
             controller.until(lambda: told(controller) == for_controller, "what the controller does without")
+            controller.until_log(COST_FOR_HOLDS)
             if "ServiceL2Status" not in missing:
                 with plane.admin.watch("ServiceL2Status", NAMESPACE) as statuses:
                     statuses.until(lambda _, o: o.get("status", {}).get("node") == "oak")
+            assert controller.log().count(COST_FOR_HOLDS) == 1
 
 
 def test_works_without_the_right_to_write_events(net):
@@ -78,7 +82,7 @@ def test_works_without_the_right_to_write_events(net):
         with Speakers(net, plane, ["oak"]) as speakers:
             speaker = speakers.start("oak")
             speakers.until_owned("198.18.0.10", "oak")
-            controller.until(lambda: told(controller) == {"Event", "ServiceL2Status"}, "it says what it does without")
+            controller.until(lambda: told(controller) == {"Event"}, "it says what it does without")
             speaker.until(lambda: told(speaker) == {"Event"}, "it says what it does without")
 
 
