@@ -90,6 +90,8 @@ def test_password(net, daemon, ours, theirs):
     """With no password, a wrong one, then the right one."""
     family, prefix, web = ("ipv6", WEB6_NET, WEB6) if ":" in ours else ("ipv4", WEB4_NET, WEB4)
     router = start(net, daemon, ours, password="of the router", families=(family,))
+    # ExaBGP listens before it has read the password, and accepts any connection until then.
+    until(lambda: f"{ours}/" in net.run("router", "ss", "-Hlti").partition("md5keys:")[2], 30, "the router's key")
 
     def objects(**password):
         return [bgp_peer("router", theirs, connectTime="1s", **password), *announced(web)]
