@@ -187,6 +187,12 @@ def test_a_failure_stays_a_failure(capsys, message, then, has_peers, may_retry):
     assert message in capsys.readouterr().out
 
 
+def test_a_retry_ends_at_its_first_failure(tree):
+    suite = sample("@pytest.mark.parametrize('x', 'abc')\ndef test_a(x):\n    print(x, end='', file=open('runs', 'a'))\n    assert 0")
+    assert counts(run(suite)) == "0 passed, 3 failed"
+    assert (tree / "runs").read_text() == "abca"
+
+
 @pytest.mark.parametrize("line, is_crash", [
     ("src/core/base/ip.c:10:5: runtime error: signed integer overflow", True),
     ("==7==ERROR: LeakSanitizer: detected memory leaks", True),
