@@ -119,8 +119,9 @@ def ci() -> Target:
                    [pytest("install", "nodes", "ci", PLAIN, peers),
                     pytest("net", DAEMONS, EVERY_COMMIT + " and unsanitized and not timed", PLAIN)],
                    [offline("cli", COMMANDS + " docs tools", "ci and not timed", RELEASE, peers)],
-                   [meson("unit-asan", ASAN, UNIT + " --no-suite=long")], [FIXED_FUZZ]],
-                  [SIM, meson("unit-long", RELEASE, "--suite=long --no-suite=sim", CORES, patience=100), LINT], PREBUILT, timeout=3600)
+                   [meson("unit-asan", ASAN, UNIT + " --no-suite=long --no-suite=costly")], [FIXED_FUZZ]],
+                  [SIM, meson("unit-long", RELEASE, "--suite=long --suite=costly --no-suite=sim", CORES, patience=100), LINT], PREBUILT,
+                  timeout=3600)
 
 
 def rest() -> Target:

@@ -26,7 +26,7 @@ DETECTION = 3 * INTERVAL_MS / 1000
 SLACK = 1  # seconds, for timer jitter and machine load
 NODES = {"neither": (False, False), "bfd": (True, False), "graceful": (False, True), "both": (True, True)}  # BFD, graceful restart
 
-pytestmark = pytest.mark.skipif(Frr.missing() is not None, reason=str(Frr.missing()))
+pytestmark = [pytest.mark.full, pytest.mark.skipif(Frr.missing() is not None, reason=str(Frr.missing()))]
 
 
 def address(node):

@@ -10,7 +10,7 @@ from lab.bgp import (FAR, MY_AS, PEER_AS, ROUTER, ROUTER6, SPEAKER, SPEAKER6, an
 from lab.netns import until
 from lab.peers import Bird, DefaultBird, ExaBgp, GoBgp, OpenBgpd
 
-DAEMONS = (Bird, GoBgp, ExaBgp, OpenBgpd)
+DAEMONS = (Bird, *(pytest.param(daemon, marks=pytest.mark.full) for daemon in (GoBgp, ExaBgp, OpenBgpd)))
 BOTH = ("ipv4", "ipv6")
 WEB4, WEB6, SHOP = "198.18.0.10", "2001:db8:ff00::10", "198.18.0.11"
 WEB4_NET, WEB6_NET, SHOP_NET = WEB4 + "/32", WEB6 + "/128", SHOP + "/32"

@@ -14,7 +14,7 @@ NODES = {"oak": "192.0.2.11", "elm": "192.0.2.12", "fir": "192.0.2.13"}
 COUNT = 10000
 LONG = 120
 
-pytestmark = pytest.mark.skipif(Frr.missing() is not None, reason=str(Frr.missing()))
+pytestmark = [pytest.mark.full, pytest.mark.skipif(Frr.missing() is not None, reason=str(Frr.missing()))]
 
 
 # --- many speakers ---

@@ -98,7 +98,7 @@ def add_service(plane, name, *addresses, **spec):
     plane.admin.set_status(made, {"loadBalancer": {"ingress": [{"ip": ip} for ip in addresses]}})
 
 
-@pytest.fixture(scope="module", params=["nftables", "iptables"])
+@pytest.fixture(scope="module", params=[pytest.param("nftables", marks=pytest.mark.full), "iptables"])
 def wires(request):
     reason = netns.missing(("ip", "nft", "ping", "iptables"))
     if reason:
@@ -336,6 +336,7 @@ def test_kubernetes_confirms_that_a_node_is_dead(site):
     until(lambda: site.diverted() == 0, PATIENCE, "the end of the diversion")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("wires", ["nftables"], indirect=True)
 def test_a_node_that_stays_ready_is_not_avoided(site):
     """Its speaker is removed and its gossip port is closed. This takes 100 s."""

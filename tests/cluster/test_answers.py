@@ -16,6 +16,8 @@ from lab.programs import PATIENCE
 from lab.routed import ENDPOINTS, MY_AS, PORT, ROUTER, ROUTER_AS
 from lab.speakers import Speakers
 
+pytestmark = pytest.mark.full
+
 # In the network of the nodes, and behind the router.
 ADDRESSES = {"layer2": ("203.0.113.200", "2001:db8::c8"), "bgp": ("198.18.0.10", "2001:db8:1::10")}
 DROP = "table inet lost { chain c { type filter hook postrouting priority 0; tcp sport %d tcp flags syn,ack / syn,ack drop;};}" % PORT

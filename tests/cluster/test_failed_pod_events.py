@@ -14,6 +14,8 @@ from lab.programs import PATIENCE
 from lab.speakers import Speakers, until_event
 from test_hops import HOOKS, PODS, add_pods, serve
 
+pytestmark = pytest.mark.full
+
 NUMBERS = {name: 200 + i for i, name in enumerate(("all", "one", "replaced", "terminating"))}  # the end of the IP, and the targetPort
 
 

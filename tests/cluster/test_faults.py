@@ -32,6 +32,8 @@ from lab.roles import STEELLB
 from lab.speakers import VIP, assign, configure, is_served, natural_owner, statuses, until_event, until_statuses
 from test_client import replace, write_kubeconfig
 
+pytestmark = pytest.mark.full
+
 OUTAGE = float(os.environ.get("OUTAGE_SECONDS", "75"))
 LONG = 3 * PATIENCE  # a pause between attempts may be a minute
 NEXT = "198.18.0.11"

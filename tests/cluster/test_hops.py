@@ -20,6 +20,8 @@ from lab.objects import endpoints, l2_advertisement, pool, service
 from lab.programs import PATIENCE
 from lab.speakers import Speakers, natural_owner, until_event
 
+pytestmark = pytest.mark.full
+
 PODS = {4: {name: f"198.18.{10 + i}.2" for i, name in enumerate(NODES)},
         6: {name: f"2001:db8:{10 + i}::2" for i, name in enumerate(NODES)}}
 HOOKS = "".join(f"chain {name} {{ type filter hook {hook} priority {priority}; }}; " for name, hook, priority in (

@@ -11,7 +11,7 @@ from lab.objects import l2_advertisement, node, pod, pool
 from lab.programs import PATIENCE
 from lab.speakers import VIP, assign
 
-pytestmark = pytest.mark.plain
+pytestmark = [pytest.mark.full, pytest.mark.plain]
 
 V4, V6 = ({"type": "InternalIP", "address": a} for a in ("192.0.2.11", "2001:db8::11"))
 WHOLE = "watching whole objects"

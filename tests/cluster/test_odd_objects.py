@@ -10,6 +10,8 @@ from lab.objects import endpoints, ips, l2_advertisement, node, pool
 from lab.speakers import assign, configure, natural_owner
 from odd_objects import OddObjects
 
+pytestmark = pytest.mark.full
+
 NODES = ("oak", "elm")
 
 

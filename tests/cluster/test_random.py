@@ -12,7 +12,7 @@ from random_steps import history
 SEED, STEPS = 51, 16  # with steady placement, fast detection, a failure, a rolling update, a Gateway and a new prefix
 
 REASON = netns.missing(("ip", "nft")) or Bird.missing()
-pytestmark = pytest.mark.skipif(bool(REASON), reason=str(REASON))
+pytestmark = [pytest.mark.full, pytest.mark.skipif(bool(REASON), reason=str(REASON))]
 
 
 def test_a_history_breaks_no_guarantee(tmp_path):

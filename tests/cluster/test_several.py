@@ -8,7 +8,7 @@ from lab.netns import until
 from lab.objects import endpoints, ips, l2_advertisement, pool, service
 from lab.programs import PATIENCE
 
-pytestmark = pytest.mark.plain
+pytestmark = [pytest.mark.full, pytest.mark.plain]
 
 KEY = "steellb.io/addresses"
 NODES = ("oak", "elm")

@@ -174,7 +174,7 @@ def until_flows_reach(flows, node):
         until(lambda s=s: reaches(s), RECOVERY_S, f"the flow to {s.getpeername()[0]} reaches {node}")
 
 
-@pytest.fixture(scope="module", params=["iptables", "nftables"])
+@pytest.fixture(scope="module", params=["iptables", pytest.param("nftables", marks=pytest.mark.full)])
 def lab(request):
     if reason := netns.missing(("ip", "nft", "iptables")) or routed.Frr.missing():
         pytest.skip(reason)

@@ -12,7 +12,8 @@ from lab.folder import PATIENCE, Folder, Process, endpoints, l2_advertisement, n
 from lab.netns import until
 from lab.speaker_pair import AT, SpeakerPair
 
-pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))
+pytestmark = [pytest.mark.full,
+              pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))]
 
 
 def make_folder(net, name):

@@ -9,6 +9,8 @@ from lab.folder import NAMESPACE, NODES, PATIENCE, endpoints, l2_advertisement, 
 from lab.forwarding import VIPS, Site, broken, verified
 from lab.netns import InNamespace, until
 
+pytestmark = pytest.mark.full
+
 OUTSIDE = "192.0.2.200"  # in no subnet of the nodes
 NO_ADDRESS = "IPv4 on eth1: this node has no address in a subnet there"
 

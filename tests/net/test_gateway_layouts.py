@@ -20,6 +20,8 @@ from lab.folder import PATIENCE, Folder, Process, endpoints, l2_advertisement, n
 from lab.netns import InNamespace, until
 from lab.second_link import annotated
 
+pytestmark = pytest.mark.full
+
 LAN, DMZ, WAN, BRANCH, POD = range(1, 6)
 HOSTS = {LAN: {"firewall": 1, "oak": 11, "elm": 12, "desk": 9}, DMZ: {"firewall": 1, "router": 2, "oak": 11, "fir": 13, "guest": 9},
          WAN: {"firewall": 1, "far": 9}, BRANCH: {"router": 1, "branch": 9}, POD: {"oak": 1, "pod": 9}}

@@ -13,6 +13,8 @@ from lab.folder import NODES, PATIENCE, endpoints, l2_advertisement, pool, servi
 from lab.netns import until
 from lab.peers import Frr, Neighbor
 
+pytestmark = pytest.mark.full
+
 VIP, VIP6 = "198.18.0.10", "2001:db8::10"
 AT = {name: f"198.18.2.{i + 1}" for i, name in enumerate(NODES)}
 AT6 = {name: f"2001:db8::2:{i + 1}" for i, name in enumerate(NODES)}

@@ -99,7 +99,7 @@ class Nodes:
             self.net.run("lan", *[w.replace("PORT", n) for w in what])
 
 
-@pytest.fixture(name="nodes", params=[("--fast-detect=off",), ()], ids=["gossip", "fast"])
+@pytest.fixture(name="nodes", params=[pytest.param(("--fast-detect=off",), marks=pytest.mark.full), ()], ids=["gossip", "fast"])
 def make_nodes(request):  # pylint: disable=redefined-outer-name
     with netns.Net() as net:
         nodes = Nodes(net, *request.param).start_all()

@@ -14,7 +14,7 @@ from lab import lan, netns
 from lab.folder import NODES, PATIENCE, endpoints, l2_advertisement, pool, service, steellb
 from lab.netns import InNamespace, until
 
-pytestmark = pytest.mark.plain
+pytestmark = [pytest.mark.full, pytest.mark.plain]
 
 VIP, VIP6 = "198.18.0.10", "2001:db8::10"
 AT = {name: f"198.18.2.{i + 1}" for i, name in enumerate(NODES)}

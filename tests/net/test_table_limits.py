@@ -12,7 +12,8 @@ from lab.folder import PATIENCE, Folder, Process, endpoints, l2_advertisement, n
 from lab.forwarding import VIPS, Site, broken, ip_packet
 from lab.netns import InNamespace, mac_bytes, until
 
-pytestmark = pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))
+pytestmark = [pytest.mark.full,
+              pytest.mark.skipif(bool(netns.missing(tools=("ip", "nft"))), reason=str(netns.missing(tools=("ip", "nft"))))]
 
 FAMILIES = ("ip", "ip6")
 PEERS_MAX, FLOWS_MAX, CLIENTS_MAX, SLOTS_MAX, RETURN_INTERFACES_MAX = 127, 263168, 65535, 32, 3
