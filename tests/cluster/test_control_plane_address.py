@@ -204,10 +204,10 @@ def test_cold_start(plane):
 
 
 def test_etcd_member_is_lost(ready):
-    """The lost member is not on the owner's node. The API servers are slow while etcd elects a leader."""
+    """The lost member is not on the owner's node, and is not etcd's leader."""
     with Announcers(ready).start() as announcers:
         owner = announcers.settled()
-        lost = next(n for n in NODES if n != owner)
+        lost = next(n for n in NODES if n not in (owner, ready.etcd_leader()))
         with client(ready) as readyz:
             until(lambda: len(readyz.answers()) > 20, PATIENCE, "answers")
             ready.etcd[lost].kill()
@@ -217,6 +217,23 @@ def test_etcd_member_is_lost(ready):
                 time.sleep(0.1)
             report("etcd member lost", readyz.longest_silence())
         assert seen == {owner}
+
+
+def test_etcd_leader_is_lost(ready):
+    """While etcd elects another leader, the owner's API server may fail its probe. Nothing else may move the address."""
+    with Announcers(ready).start() as announcers:
+        owner = announcers.settled()
+        if ready.etcd_leader() == owner:
+            ready.move_etcd_leader(next(n for n in NODES if n != owner))
+        with client(ready) as readyz:
+            until(lambda: len(readyz.answers()) > 20, PATIENCE, "answers")
+            ready.etcd[ready.etcd_leader()].kill()
+            killed = time.monotonic()
+            until(lambda: readyz.answers(killed + 10), PATIENCE, "answers after the election")
+            report("etcd leader lost", readyz.longest_silence())
+        log = announcers.programs[owner].log()
+        assert "endpointNotReady" in log or "serviceWithdrawn" not in log
+        assert ready.is_ready(announcers.owner())
 
 
 # --- what else the page promises ---

@@ -7,6 +7,7 @@
 
 An API server uses the etcd of its own node.
 """
+import json
 import os
 import shutil
 import tempfile
@@ -100,6 +101,21 @@ class ApiServers:
         self.start()
         for node, server in self.servers.items():
             server.until(lambda n=node: self.is_ready(n), f"the API server of {node} is ready", 2 * PATIENCE)
+
+    # --- etcd ---
+
+    def _ask_etcd(self, node, method, **request):
+        return json.loads(self.net.run(node, "curl", "-s", "-d", json.dumps(request), "http://127.0.0.1:2379/v3/maintenance/" + method))
+
+    def etcd_leader(self):
+        def found():
+            statuses = {node: self._ask_etcd(node, "status") for node in NODES}
+            return next((node for node, s in statuses.items() if "leader" in s and s["leader"] == s["header"]["member_id"]), None)
+        return until(found, PATIENCE, "a leader of etcd")
+
+    def move_etcd_leader(self, node):
+        self._ask_etcd(self.etcd_leader(), "transfer-leadership", targetID=self._ask_etcd(node, "status")["header"]["member_id"])
+        until(lambda: self.etcd_leader() == node, PATIENCE, f"the etcd of {node} leads")
 
     # --- the network ---
 
