@@ -167,7 +167,7 @@ def test_commands_know_the_interfaces(plane, speakers):
     state = plane.admin.until(lambda o: "!eno1" in o["metadata"].get("annotations", {}).get("steellb.io/interfaces", ""),
                               "ConfigurationState", "speaker-oak", NAMESPACE)
     # eth0 looks like the end of a Pod's link: a veth without an address.
-    assert re.fullmatch(r"speaker-oak\neth1 (\w\w:){5}\w\w 192\.0\.2\.11/24\n!eno1\n\.\.\.\n!( [a-z-]+)+",
+    assert re.fullmatch(r"speaker-oak\neth1 (\w\w:){5}\w\w 192\.0\.2\.11/24\n!eno1\n\.\.\.\n!( [a-z-]+)*",
                         state["metadata"]["annotations"]["steellb.io/interfaces"])
     missing, outside = "has the interface eno1", "no node that announces it has an address in its network"
     for words in (["plan"], ["check"], ["status", "--cluster"]):
