@@ -32,8 +32,6 @@ uninstallation deletes the notice of a failed upgrade. It has hooks only with `c
 {{- $label := "chart.steellb.io/config" }}
 {{- $objects := list }}
 {{- $hasEdits := false }}
-{{- $editedKinds := list }}
-{{- $unlabeled := "" }}
 {{- $notice := printf "%s-config-upgrade" (include "steellb.fullname" .) }}
 {{- $check := printf "%s-config-check" (include "steellb.fullname" .) }}
 {{- $hasEntries := false }}
@@ -100,8 +98,6 @@ uninstallation deletes the notice of a failed upgrade. It has hooks only with `c
 {{- end }}
 {{- if ne $wanted $live }}
 {{- $hasEdits = true }}
-{{- $editedKinds = append $editedKinds $kind }}
-{{- if and $live (not (dig $name "metadata" "labels" $label "" $existing)) }}{{ $unlabeled = printf "%s/%s" (lower $kind) $name }}{{ end }}
 {{- end }}
 {{- with get $kept $name }}
 {{- $isApplied := false }}
@@ -168,10 +164,6 @@ metadata:
 spec:
   {{- $live.spec | default dict | toYaml | nindent 2 }}
 {{- end }}
-{{- end }}
-
-{{- if and $unlabeled (gt (len $editedKinds) 1) (or (has "IPAddressPool" $editedKinds) (has "BGPPeer" $editedKinds)) }}
-{{- fail (printf "config: %s comes from an earlier release, which cannot apply several changes together. First upgrade without changing config. If you have done that, run `kubectl label -n %s %s %s=true`" $unlabeled $namespace $unlabeled $label) }}
 {{- end }}
 
 {{- /*
