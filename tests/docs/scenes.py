@@ -11,6 +11,7 @@ from routers import PageFrr
 from worlds import INSTALL, run
 
 HOME = [pool("home", "192.0.2.240-192.0.2.249"), l2_advertisement()]
+WORKLOADS = ("Deployment", "Service", "EndpointSlice")
 
 
 def remove(admin, kind, name, namespace):
@@ -25,8 +26,8 @@ def remove(admin, kind, name, namespace):
 def clear(world):
     """Deletes the objects that other pages created."""
     admin = world.plane.admin
-    for kind in ("Service", "EndpointSlice", "BGPPeer", "BFDProfile", "BGPAdvertisement", "L2Advertisement", "IPAddressPool"):
-        namespace = "default" if kind in ("Service", "EndpointSlice") else NAMESPACE
+    for kind in (*WORKLOADS, "BGPPeer", "BFDProfile", "BGPAdvertisement", "L2Advertisement", "IPAddressPool"):
+        namespace = "default" if kind in WORKLOADS else NAMESPACE
         for name in (found["metadata"]["name"] for found in admin.list(kind, namespace)):
             if name != "kubernetes":
                 remove(admin, kind, name, namespace)
@@ -130,6 +131,7 @@ def follows_gateways(admin):
 
 
 SCENES = {
+    ("README.md", "In a cluster"): clear,
     ("docs/addresses.md", "The address of a Gateway"): gateway_api,
     ("docs/addresses.md", "Reserve an address"): clear,
     ("docs/bgp.md", "The nodes"): routed,

@@ -22,7 +22,7 @@ def without_measurements(text):
 
 
 def test_the_readme_quotes_the_demo():
-    quoted = re.search(r"```text\n(1\. A database.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
+    quoted = re.search(r"```text\n(2\. A download.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
     run = demo(binary())
     assert run.returncode == 0, run.stdout + run.stderr
     assert set(without_measurements(quoted)) <= set(without_measurements(run.stdout))
