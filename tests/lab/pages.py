@@ -76,8 +76,8 @@ def first_pool():
 
 
 def anchors(page):
-    """The anchors that GitHub generates for the headings."""
-    headings = re.findall(r"^#+ (.*)$", without_blocks(page.read_text()), re.MULTILINE)
+    """The anchors that GitHub generates for the headings. Those of a man page exist only on the site."""
+    headings = re.findall(r"^\.S[hs] (.*)$" if page.suffix == ".1" else r"^#+ (.*)$", without_blocks(page.read_text()), re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", re.sub(r"\[(.*?)\]\(.*?\)", r"\1", h)).strip().lower().replace(" ", "-") for h in headings}
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The real program loads each nftables table into the kernel, at the limits of steellb-speaker(1) and just above them."""
+"""The real program loads each nftables table into the kernel, at the limits of the manual and just above them."""
 import ipaddress
 import re
 import socket
