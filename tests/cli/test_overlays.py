@@ -80,3 +80,20 @@ HARMLESS = {
 @pytest.mark.parametrize(("old", "new"), HARMLESS.values(), ids=HARMLESS)
 def test_a_harmless_change_of_overlays_is_approved(compare, old, new):
     assert compare(old, new).status == 0
+
+
+@pytest.mark.parametrize(("shared", "status"), [
+    (lambda n: {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "checks"}, "data": {"a": str(n)}}, 0),
+    (lambda n: {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "common"},
+                "spec": {"type": "LoadBalancer", "ports": [{"port": 80}], "loadBalancerIP": f"192.0.2.24{n}"}}, 3)])
+def test_two_overlays_list_the_same_file(steellb, tmp_path, shared, status):
+    for n in 5, 6:
+        root = write(tmp_path / str(n), {})
+        (root / "shared.yaml").write_text(yaml.safe_dump(shared(n)))
+        for app in "films", "music":
+            (root / app).mkdir()
+            (root / app / "o.yaml").write_text(yaml.safe_dump(service(app, labels={"release": str(n)})))
+            (root / app / "kustomization.yaml").write_text(yaml.safe_dump({
+                "namespace": app, "resources": ["o.yaml", "../shared.yaml"], "images": [{"name": app, "newTag": str(n)}]}))
+    result = steellb("plan", "-R", "--against", tmp_path / "5", "-f", tmp_path / "6")
+    assert result.status == status and "not evaluated" not in result.out, result.out
