@@ -58,6 +58,11 @@ def release(values, **spec):
     return made("helm.toolkit.fluxcd.io/v2", "HelmRelease", "proxy", {"chart": {"spec": {"chart": "proxy"}}, "values": values, **spec})
 
 
+def overlays(*names):
+    return {"base/a.yaml": release({"a": 1}), "base/kustomization.yaml": {"resources": ["a.yaml"]},
+            **{f"{name}/kustomization.yaml": {"resources": ["../base"]} for name in names}}
+
+
 def annotated(o, key, value):
     return o | {"metadata": o["metadata"] | {"annotations": {key: value}}}
 
@@ -158,6 +163,8 @@ DOUBTFUL = {
     "commonLabels": ({}, {"apps/kustomization.yaml": {"resources": ["web.yaml"], "commonLabels": {"a": "b"}}}, "its selector changes"),
     "includeSelectors": ({}, {"apps/kustomization.yaml": {"resources": ["web.yaml"], "labels": [SELECTING]}}, "its selector changes"),
     "releaseName": ({"apps/a.yaml": release(VALUES)}, {"apps/a.yaml": release(VALUES, releaseName="b")}, "/spec/releaseName was added"),
+    "a chart's default type": ({"apps/a.yaml": release({})}, {"apps/a.yaml": release({}, releaseName="b")}, "/spec/releaseName was added"),
+    "the same in a values file": ({"a/values.yaml": {"a": 1}}, {"a/values.yaml": {"a": 1, "nameOverride": "b"}}, "/nameOverride"),
     "storageNamespace": ({"apps/a.yaml": release(VALUES)}, {"apps/a.yaml": release(VALUES, storageNamespace="b")}, "storageNamespace"),
     "another chart": ({"apps/a.yaml": release(VALUES)}, {"apps/a.yaml": release(VALUES, chart={"spec": {"chart": "b"}})}, "/spec/chart"),
     "the namespace for Helm": (charted(), charted(namespace="b"), "/helm/namespace was added"),
@@ -200,7 +207,7 @@ HARMLESS = {
     "a further element": (listed("infra", "apps"), listed("db", "apps", "infra")),
     "another parameter": (listed("infra", "apps"), listed("infra", "apps", wave="2")),
     "an image": ({"apps/a.yaml": release(VALUES | {"tag": "1"})}, {"apps/a.yaml": release(VALUES | {"tag": "2"})}),
-    "an unrelated chart": ({"apps/a.yaml": release({"a": 1})}, {"apps/a.yaml": release({"a": 1}, releaseName="b")}),
+    "a further cluster": (overlays("prod"), overlays("prod", "stage")),
 }
 
 
@@ -209,7 +216,7 @@ def test_a_harmless_change_is_approved(compare, base, change):
     assert compare(base, change).status == 0
 
 
-RELEASES = {"inline": (release(VALUES), 4), "valuesFrom": (release({}, valuesFrom=[{"name": "a"}]), 4), "unrelated": (release({"a": 1}), 0)}
+RELEASES = {"inline": (release(VALUES), 4), "valuesFrom": (release({}, valuesFrom=[{"name": "a"}]), 4), "no type": (release({"a": 1}), 0)}
 
 
 def release_patch(path):
@@ -218,6 +225,7 @@ def release_patch(path):
 
 @pytest.mark.parametrize(("o", "status"), RELEASES.values(), ids=RELEASES)
 def test_a_release_is_installed_anew(compare, o, status):
+    """`status` is for the changes of the deployer that `plan` follows only if the values ask for a load balancer."""
     def built(**fields):
         return {"apps/kustomization.yaml": {"resources": ["web.yaml"], **fields}}
 
@@ -228,7 +236,8 @@ def test_a_release_is_installed_anew(compare, o, status):
     changes = {"namespace": built(namespace="b"), "prefix": built(namePrefix="b"), "target": deployed(targetNamespace="b"),
                "patch": built(patches=release_patch("/spec/releaseName")), "Flux": deployed(patches=release_patch("/spec/releaseName")),
                "no deployer": {"clusters/apps.yaml": None}}
-    assert {name: compare(base, change, name).status for name, change in changes.items()} == dict.fromkeys(changes, status)
+    assert {name: compare(base, change, name).status for name, change in changes.items()} == \
+        dict.fromkeys(changes, 4) | {"target": status, "no deployer": status}
     for change in built(patches=release_patch("/spec/interval")), deployed(patches=release_patch("/spec/interval")):
         assert compare(base, change, "interval").status == 0
 

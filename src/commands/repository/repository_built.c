@@ -90,18 +90,22 @@ static void note_identity(struct repository *r, const struct ours *ours, const s
 {
     const json_t *spec = json_object_get(d->json, "spec");
     CLEANUP(json_decrefp) json_t *identity = NULL;
+    const char *name;
     struct unrendered *u;
 
-    if (!unrendered_is_release(d->json) || repository_is_deployer(d->json) ||
-        ours_find(ours, d->json) == NULL)
+    if (!unrendered_is_release(d->json) || repository_is_deployer(d->json))
         return;
+    name = repository_name_object(r, d->source != NULL ? d->source : d->json, d->file);
+    /* Any chart may have a load balancer by default, but a further overlay may then deploy it. */
+    if (ours_find(ours, d->json) == NULL && d->folder != NO_FOLDER)
+        name = arena_printf(r->arena, "%s of ./%s", name, r->folders[d->folder].name);
     identity = json_pack("[s, s]", repository_meta_text(d->json, "name"),
                          repository_meta_text(d->json, "namespace"));
     for (size_t i = 0; i < RELEASE_IDENTITY_KEYS; i++)
         (void)json_array_append_new(identity,
                                     json_string(json_member_text(spec, release_identity_keys[i])));
     u = repository_note_lasting(
-        r, repository_name_object(r, d->source != NULL ? d->source : d->json, d->file),
+        r, name,
         "gets another name or namespace, so its Services may be replaced. Render both versions, and compare the output.");
     u->digest = repository_hash_json(HASH_START, identity);
 }
