@@ -34,6 +34,7 @@ struct conflict_probes_options {
     void (*gateways_changed)(void *arg);
     /* Adds the IPs of the nodes that have no live speaker. May be NULL. */
     void (*list_nodes)(void *arg, struct ip_list *to);
+    const struct pool *(*pool_of)(void *arg, struct ip ip); /* NULL: the IP is in no pool */
     void *arg;
 };
 
@@ -60,8 +61,6 @@ enum conflict_state conflict_probes_look(struct conflict_probes *c, const void *
 void conflict_probes_forget(struct conflict_probes *c, const void *holder);
 /* The same for one address. Returns whether it had a probe. */
 bool conflict_probes_forget_one(struct conflict_probes *c, const void *holder, struct ip ip);
-/* Ends the probes that waited for a suspect to be classified (mac_owners_options.found_out). */
-void conflict_probes_found_out(struct conflict_probes *c);
 
 typedef void (*conflict_fn)(void *arg, const void *holder, struct ip ip, enum conflict_state state,
                             const uint8_t mac[ETH_ALEN]);

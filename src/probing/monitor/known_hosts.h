@@ -1,7 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Recognizes hosts of which only an IP is known, such as a default router or a node without a
- * speaker. It asks for those IPs on one link, and remembers the MAC addresses that answer.
+ * Recognizes the hosts whose answer for a new IP does not show that it is in use. It asks for some
+ * IPs on one link, and remembers the MAC addresses that answer:
+ *
+ *   - A default router, or a node without a speaker, answers for its own IP.
+ *   - A proxy answers for two IPs of the subnet that are far from each other and from all pools.
+ *     A subnet without such IPs has no proxy.
+ *
+ * The results belong to the link, so any number of other hosts can share them.
  */
 #pragma once
 
@@ -10,12 +16,13 @@
 
 struct known_hosts;
 
-enum host_identity { HOST_PENDING, HOST_KNOWN, HOST_OTHER };
+enum host_identity { HOST_PENDING, HOST_PROXY, HOST_KNOWN, HOST_OTHER };
 
 struct known_hosts_options {
     const struct asking_tools *tools;
-    void (*list)(void *arg, struct ip_list *to); /* adds the IPs of the hosts */
-    void (*found_out)(void *arg);                /* a link is no longer HOST_PENDING */
+    void (*list)(void *arg, struct ip_list *to); /* adds the IPs of the routers and nodes */
+    const struct pool *(*pool_of)(void *arg, struct ip ip); /* NULL: the IP is in no pool */
+    void (*found_out)(void *arg); /* a link may no longer be HOST_PENDING */
     void *arg;
 };
 
@@ -23,6 +30,6 @@ struct known_hosts *known_hosts_new(const struct known_hosts_options *options);
 /* Call it before the prober is freed. Accepts and returns NULL. */
 struct known_hosts *known_hosts_free(struct known_hosts *k);
 
-/* Asks on that interface if the last answers are a minute old, or if the IPs have changed. */
-enum host_identity known_hosts_look(struct known_hosts *k, uint32_t ifindex,
+/* Identifies a host that has answered for `ip` on that interface. Asks if the results are old. */
+enum host_identity known_hosts_look(struct known_hosts *k, uint32_t ifindex, struct ip ip,
                                     const uint8_t mac[ETH_ALEN]);

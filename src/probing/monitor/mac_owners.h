@@ -2,8 +2,10 @@
 /*
  * Classifies MAC addresses. The membership knows those of nodes (peer_states.h). Any other belongs
  * to a host that also uses one of our addresses (a "stranger"), or to a router with proxy ARP,
- * which is recognized because it also answers for an address that no Service has, and for both
- * ends of the pool.
+ * which is recognized because it also answers for an address that no Service has.
+ *
+ * A host with several addresses can pass that test. This suits owner checks, because a proxy that
+ * is taken for a node leaves an IP without an owner. Holds use the stricter test of known_hosts.h.
  */
 #pragma once
 
@@ -55,12 +57,8 @@ bool mac_owners_is_proxy(const struct mac_owners *m, const uint8_t mac[ETH_ALEN]
 void mac_owners_test(struct mac_owners *m, const uint8_t mac[ETH_ALEN], struct ip ip,
                      uint32_t ifindex);
 
-/* The kind of probe that a host has answered for one of our addresses. It matters because some
- * routers with proxy ARP answer only requests with a source address, and some only those
- * without. */
-enum sighting { SEEN_BY_PROBE, SEEN_BY_CONFLICT_PROBE };
-
-/* Classifies the host with that MAC address, which has answered for `ip`. The name of a node in the
- * result is valid during the current callback. */
-struct station mac_owners_look(struct mac_owners *m, const uint8_t mac[ETH_ALEN], struct ip ip,
-                               enum sighting sighting);
+/* Tells nodes from other hosts, and counts a proxy as a stranger. The name of a node in the result
+ * is valid during the current callback. */
+struct station mac_owners_identify(const struct mac_owners *m, const uint8_t mac[ETH_ALEN]);
+/* The same for a host that has answered a probe of `ip`, but it also tests for a proxy. */
+struct station mac_owners_look(struct mac_owners *m, const uint8_t mac[ETH_ALEN], struct ip ip);

@@ -107,8 +107,9 @@ static void act(struct run *r, enum probe_act what)
     case PROBE_SEND_NOTHING:
         break;
     case PROBE_SEND_REQUEST:
-        if (r->fsm.question.is_conflict_probe && !r->fsm.question.keeps_source)
-            source.ip = (struct ip){0};
+        if (r->fsm.question.is_conflict_probe && !r->fsm.question.keeps_source &&
+            source.ip.family == IP_V4)
+            source.ip = ip_v4(0);
         send_frame(r, frame, probe_write_request(frame, &source, r->fsm.question.via));
         break;
     case PROBE_SEND_SYN:
@@ -271,9 +272,13 @@ static void on_heard(void *arg, const struct probe_heard *h)
     struct mono now = mono_now();
 
     for (struct run *r = at->prober->runs; r != NULL; r = r->next) {
+        const unsigned stations = r->fsm.station_count;
+
         if (r->at != at)
             continue;
         act(r, probe_fsm_hear(&r->fsm, h, now));
+        if (r->fsm.question.is_thorough && r->fsm.station_count > stations && r->fn != NULL)
+            r->fn(r->arg, &r->fsm);
         tick(at->prober, r, now); /* the SYN follows the answer at once */
     }
     arm(at->prober, now);

@@ -36,7 +36,8 @@ void prober_pace_all_arp(struct prober *p, arp_turn_fn fn, void *arg);
 /* Until then, a new probe would only queue behind one that waits for its turn. May be unset. */
 struct mono prober_busy_until(const struct prober *p);
 
-/* The probe has ended; `f` is valid during the call. The callback may start another probe. */
+/* The probe has ended, or one with is_thorough has got a further station. `f` is valid during the
+ * call. The callback may start another probe. */
 typedef void (*probe_fn)(void *arg, const struct probe_fsm *f);
 
 /* 0; -EAGAIN when too many probes are under way; else the error of a socket. */

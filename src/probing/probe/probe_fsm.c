@@ -14,7 +14,8 @@
  *   any       another station answers       the same  remember it
  *
  * With is_conflict_probe, the request is repeated after 0.1 and 0.2 s, and the probe ends after 0.3
- * s. With has_station, it begins with the SYN. saves_requests omits the second request.
+ * s. With is_thorough, it stays in `asking` until then. With has_station, it begins with the SYN.
+ * saves_requests omits the second request.
  */
 #include "probe/probe_fsm.h"
 
@@ -117,7 +118,7 @@ enum probe_act probe_fsm_tick(struct probe_fsm *f, struct mono now)
         return PROBE_SEND_NOTHING;
     if (f->step != PROBE_WAITING && !is_last)
         return send_again(f, f->step == PROBE_ASKING ? PROBE_SEND_REQUEST : PROBE_SEND_SYN, now);
-    if (f->step != PROBE_WAITING)
+    if (f->result == PROBE_UNDECIDED)
         f->result = f->step == PROBE_ASKING ? PROBE_NO_STATION : PROBE_SILENT;
     f->step = PROBE_DONE;
     f->due = (struct mono){0};
@@ -134,6 +135,10 @@ static void hear_station(struct probe_fsm *f, const uint8_t mac[MAC_LEN], struct
         memcpy(f->stations[f->station_count++], mac, MAC_LEN);
     if (f->step != PROBE_ASKING)
         return;
+    if (f->question.is_thorough) {
+        f->result = PROBE_HAS_STATION;
+        return;
+    }
     if (f->question.port == 0) {
         decide(f, PROBE_HAS_STATION, now);
         return;

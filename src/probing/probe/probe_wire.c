@@ -48,8 +48,6 @@ static size_t write_arp(uint8_t ret[PROBE_FRAME_MAX], const struct probe_source 
 {
     struct arp_packet p = {.op = ARP_REQUEST, .sender_ip = from->ip, .target_ip = target};
 
-    if (from->ip.family == IP_NONE)
-        p.sender_ip = ip_v4(0);
     memset(p.eth_to, 0xff, ETH_ALEN);
     memcpy(p.eth_from, from->mac, ETH_ALEN);
     memcpy(p.sender_mac, from->mac, ETH_ALEN);
@@ -62,31 +60,24 @@ static size_t write_solicitation(uint8_t ret[PROBE_FRAME_MAX], const struct prob
 {
     struct wr w = wr_to(ret, PROBE_FRAME_MAX);
     struct ip group = ndp_group(target);
-    bool has_source = from->ip.family != IP_NONE;
-    /* No link-layer address option without a source address (RFC 4861 section 4.3). */
-    uint16_t len = has_source ? NDP_SOLICIT_LEN : NDP_SOLICIT_LEN - 8;
-    const struct probe_source unspecified = {.ip = {.family = IP_V6}};
     size_t icmp, checksum;
 
     wr_u16(&w, 0x3333); /* RFC 2464 section 7 */
     wr_u32(&w, (uint32_t)group.lo);
     wr_bytes(&w, from->mac, ETH_ALEN);
-    write_head6(&w, (const struct ip[]){has_source ? from->ip : unspecified.ip, group}, len,
-                IPPROTO_ICMPV6, NDP_HOP_LIMIT);
+    write_head6(&w, (const struct ip[]){from->ip, group}, NDP_SOLICIT_LEN, IPPROTO_ICMPV6,
+                NDP_HOP_LIMIT);
     icmp = w.len;
     wr_u8(&w, NDP_SOLICIT);
     wr_u8(&w, 0);
     checksum = wr_hole16(&w);
     wr_u32(&w, 0);
     wr_ip(&w, target);
-    if (has_source) {
-        wr_u8(&w, NDP_OPT_SOURCE_MAC);
-        wr_u8(&w, 1);
-        wr_bytes(&w, from->mac, ETH_ALEN);
-    }
+    wr_u8(&w, NDP_OPT_SOURCE_MAC);
+    wr_u8(&w, 1);
+    wr_bytes(&w, from->mac, ETH_ALEN);
     assert(!w.bad);
-    wr_fill16(&w, checksum,
-              ndp_checksum(has_source ? from->ip : unspecified.ip, group, ret + icmp, len));
+    wr_fill16(&w, checksum, ndp_checksum(from->ip, group, ret + icmp, NDP_SOLICIT_LEN));
     return w.len;
 }
 

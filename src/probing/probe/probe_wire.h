@@ -19,7 +19,7 @@ enum { PROBE_FRAME_MAX = 86 }; /* a Neighbor Solicitation */
 /* Where a probe is sent from. */
 struct probe_source {
     uint8_t mac[MAC_LEN];
-    struct ip ip; /* of the family of the target; IP_NONE: a request without a source address */
+    struct ip ip; /* of the family of the target; 0.0.0.0 for an ARP probe */
 };
 
 /*

@@ -34,7 +34,7 @@ static void tick(struct script *s)
 
         act = probe_fsm_tick(&s->fsm, s->now);
         assert(act != PROBE_SEND_RST && requests == (act == PROBE_SEND_REQUEST));
-        assert(act != PROBE_SEND_REQUEST || !s->has_station);
+        assert(act != PROBE_SEND_REQUEST || !s->has_station || q->is_thorough);
         assert(act != PROBE_SEND_SYN || (s->has_station && s->expected == PROBE_UNDECIDED));
         s->requests += act == PROBE_SEND_REQUEST;
         s->syns += act == PROBE_SEND_SYN;
@@ -113,6 +113,7 @@ static struct probe_question question_of(unsigned flags)
                                    .via = host(bit(flags, 1) ? ROUTER : TARGET),
                                    .port = has_port ? PORT : 0,
                                    .is_conflict_probe = !has_port && bit(flags, 2),
+                                   .is_thorough = !has_port && bit(flags, 2) && bit(flags, 5),
                                    .awaits_all = bit(flags, 3),
                                    .ignores_refusals = bit(flags, 4),
                                    .burst = has_port && bit(flags, 5),

@@ -20,7 +20,7 @@
 
 #include <cmocka.h>
 
-enum { QUIET_TURNS = 3, STEP_MS = 50, ELM = 0, ROUTER = 1, HOSTS = 2 };
+enum { QUIET_TURNS = 3, STEP_MS = 50, ELM = 0, ROUTER = 1, HOSTS = 200 };
 
 #define V4 "192.0.2.241"
 #define V6 "2001:db8::f1"
@@ -53,8 +53,7 @@ static const struct pool *pool_of(void *arg, struct ip address)
 {
     const struct fixture *f = arg;
 
-    assert_true(pool_contains(&f->pool, address));
-    return &f->pool;
+    return pool_contains(&f->pool, address) ? &f->pool : NULL;
 }
 
 /* All but the lowest address of each family. */
@@ -72,9 +71,7 @@ static void each_address(void *arg, void (*fn)(void *fn_arg, struct ip ip), void
 
 static void on_found_out(void *arg)
 {
-    const struct fixture *f = arg;
-
-    conflict_probes_found_out(f->conflicts);
+    (void)arg;
 }
 
 static void on_changed(void *arg, const void *holder, struct ip address, enum conflict_state state,
@@ -99,10 +96,14 @@ static int set_up(void **state)
                                             .each_address = each_address,
                                             .found_out = on_found_out,
                                             .arg = &f};
-    struct conflict_probes_options conflicts = {.changed = on_changed, .arg = &f};
+    struct conflict_probes_options conflicts = {
+        .changed = on_changed, .pool_of = pool_of, .arg = &f};
     struct err err = {0};
 
-    f = (struct fixture){.base = loop_new(), .hosts = {{.mac = 0x0e}, {.mac = 0xfe}}};
+    memset(&f, 0, sizeof(f));
+    f.base = loop_new();
+    f.hosts[ELM].mac = 0x0e;
+    f.hosts[ROUTER].mac = 0xfe;
     f.prefixes[0] = prefix_of(ip(V4), 29);
     f.prefixes[1] = prefix_of(ip(V6), 125);
     f.pool = (struct pool){.name = "lan", .prefixes = f.prefixes, .prefix_count = 2};
@@ -201,9 +202,12 @@ static void another_host_has_it_for_a_while(void **state)
     pass(f, 60000);
     assert_string_equal(told(f), ""); /* once */
     assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V4)), CONFLICT_FOUND);
-    f->hosts[ELM].ips[0] = f->hosts[ELM].ips[1] = (struct ip){0};
-    pass(f, 11000);
-    assert_string_equal(told(f), V4 " free\n" V6 " free\n");
+    f->hosts[ELM].ips[0] = (struct ip){0};
+    pass(f, 4500);
+    assert_string_equal(told(f), V4 " free\n");
+    f->hosts[ELM].ips[1] = (struct ip){0};
+    pass(f, 4500);
+    assert_string_equal(told(f), V6 " free\n");
 }
 
 static void a_router_with_proxy_arp_is_disregarded(void **state)
@@ -240,10 +244,89 @@ static void a_router_is_tested_on_its_own_interface(void **state)
     struct fixture *f = *state;
 
     fake_interface_put("eth1", 3, "203.0.113.1/24");
-    f->prefixes[1] = f->hosts[ROUTER].proxied = prefix_of(ip("203.0.113.241"), 29);
+    f->prefixes[1] = prefix_of(ip("203.0.113.241"), 29);
+    f->hosts[ROUTER].proxied = prefix_of(ip("203.0.113.241"), 24);
     assert_int_equal(conflict_probes_look(f->conflicts, f, ip("203.0.113.241")), CONFLICT_PROBING);
     pass(f, 600);
     assert_string_equal(told(f), "203.0.113.241 free\n");
+}
+
+/* An owner check or a probe of the monitor takes it for a proxy. */
+static void a_host_with_the_whole_pool_is_no_proxy(void **state)
+{
+    struct fixture *f = *state;
+    const uint8_t mac[ETH_ALEN] = {2, 0, 0, 0, 0, 0x0e};
+
+    f->hosts[ELM].proxied = prefix_of(ip(V4), 25);
+    assert_int_equal(mac_owners_look(f->mac_owners, mac, ip(V4)).kind, STATION_SUSPECT);
+    pass(f, 1000);
+    assert_true(mac_owners_is_proxy(f->mac_owners, mac));
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V4)), CONFLICT_PROBING);
+    pass(f, 60000);
+    assert_string_equal(told(f), V4 " taken by 02:00:00:00:00:0e\n");
+}
+
+static void a_subnet_without_far_addresses_has_no_proxy(void **state)
+{
+    struct fixture *f = *state;
+
+    f->hosts[ROUTER].is_proxy = true;
+    f->prefixes[0] = prefix_of(ip(V4), 24);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V4)), CONFLICT_PROBING);
+    pass(f, 300);
+    assert_string_equal(told(f), V4 " taken by 02:00:00:00:00:fe\n");
+}
+
+static void a_proxy_that_starts_late_ends_the_hold(void **state)
+{
+    struct fixture *f = *state;
+
+    f->hosts[ROUTER].ips[0] = ip(V4);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V4)), CONFLICT_PROBING);
+    pass(f, 1000);
+    assert_string_equal(told(f), V4 " taken by 02:00:00:00:00:fe\n");
+    f->hosts[ROUTER].is_proxy = true;
+    pass(f, 10000);
+    assert_string_equal(told(f), V4 " free\n");
+}
+
+/* The host misses the first two requests. */
+static void a_proxy_hides_no_host(void **state)
+{
+    struct fixture *f = *state;
+
+    f->hosts[ROUTER].is_proxy = true;
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V6)), CONFLICT_PROBING);
+    pass(f, 150);
+    f->hosts[ELM].ips[0] = ip(V6);
+    pass(f, 1000);
+    assert_string_equal(told(f), V6 " taken by 02:00:00:00:00:0e\n");
+}
+
+static size_t count_in_state(struct fixture *f, enum conflict_state state)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < HOSTS; i++)
+        count += conflict_probes_look(f->conflicts, f, ip_v4(0xc6120100 + (uint32_t)i)) == state;
+    return count;
+}
+
+static void checks_end_with_any_number_of_hosts(void **state)
+{
+    struct fixture *f = *state;
+
+    fake_interface_put("eth0", 2, "198.18.0.1/15");
+    f->prefixes[0] = prefix_of(ip("198.18.1.0"), 24);
+    for (size_t i = 0; i < HOSTS; i++)
+        f->hosts[i] = (struct fake_host){.mac = (uint8_t)(0x10 + i),
+                                         .ips = {ip_v4(0xc6120100 + (uint32_t)i)}};
+    assert_int_equal(count_in_state(f, CONFLICT_PROBING), HOSTS);
+    pass(f, 1000);
+    assert_int_equal(count_in_state(f, CONFLICT_FOUND), HOSTS);
+    memset(f->hosts, 0, sizeof(f->hosts));
+    pass(f, 5000);
+    assert_int_equal(count_in_state(f, CONFLICT_NONE), HOSTS);
 }
 
 static void the_holder_goes_meanwhile(void **state)
@@ -268,8 +351,7 @@ static void forged_stations_are_bounded(void **state)
     for (uint32_t i = 0; i < FORGED; i++) {
         const uint8_t mac[ETH_ALEN] = {2, 1, 0, 0, (uint8_t)(i >> 8), (uint8_t)i};
 
-        assert_int_equal(mac_owners_look(f->mac_owners, mac, ip(V4), SEEN_BY_CONFLICT_PROBE).kind,
-                         STATION_SUSPECT);
+        assert_int_equal(mac_owners_look(f->mac_owners, mac, ip(V4)).kind, STATION_SUSPECT);
     }
     pass(f, 1000); /* one probe for all of them */
     assert_string_equal(told(f), "");
@@ -378,6 +460,11 @@ int main(void)
         TEST(a_router_with_proxy_arp_is_disregarded),
         TEST(a_router_is_tested_in_its_own_family),
         TEST(a_router_is_tested_on_its_own_interface),
+        TEST(a_host_with_the_whole_pool_is_no_proxy),
+        TEST(a_subnet_without_far_addresses_has_no_proxy),
+        TEST(a_proxy_that_starts_late_ends_the_hold),
+        TEST(a_proxy_hides_no_host),
+        TEST(checks_end_with_any_number_of_hosts),
         TEST(the_holder_goes_meanwhile),
         TEST(forged_stations_are_bounded),
         TEST(concurrent_probes_are_bounded),
