@@ -2,7 +2,7 @@
 """`steellb run` does not show a Service as announced by BGP while its node has no session."""
 import json
 
-from lab.bgp import ROUTER, SPEAKER, announced, bgp_peer, cable, speaker
+from lab.bgp import ROUTER, SPEAKER, announced, bgp_peer, bridge, cable, speaker
 from lab.folder import steellb, until
 from lab.peers import Bird, Neighbor
 
@@ -25,3 +25,15 @@ def test_explain_status_and_the_history_follow_the_session(net):
         expect(True, [("began", False)])
         router.stop()
         expect(False, [("began", False), ("ended", True)])
+
+
+def test_a_session_without_a_carrier_does_not_count(net):
+    bridge(net, ["oak"])
+    Bird(net, "router", 64513, ROUTER, [Neighbor("192.0.2.11", asn=64512)]).start()
+    objects = bgp_peer("router", ROUTER, 64513, connectTime="1s", holdTime="90s"), *announced("198.18.0.10", nodes=("oak",))
+    with speaker(net, *objects, ns="oak", nodes=("oak",)) as s:
+        for link, listed in (("up", ["oak"]), ("down", []), ("up", ["oak"])):
+            net.run("lan", "ip", "link", "set", "oak", link)
+            s.until_status(lambda status, listed=listed: [e["bgpNodes"] for e in status["services"]] == [listed])
+        history = json.loads(steellb("status", "history", "-o", "json", "--control-socket", s.socket_path).stdout)
+        assert [change["event"] for change in history] == ["began", "ended", "began"]
