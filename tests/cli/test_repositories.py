@@ -6,6 +6,7 @@ import shutil
 
 import pytest
 
+from lab.empty_state import empty_state
 from manifests import bgp, cluster, endpoint, endpoints, l2, metallb, node, peer, pool, ready, service
 
 HERE = pathlib.Path(__file__).parent / "repositories"
@@ -537,7 +538,8 @@ def test_two_versions_of_an_installation(steellb, tmp_path, write):
 def test_run_assumes_cluster_ips_alone(steellb, tmp_path, write):
     """`pin` evaluates a folder as `run` does. A cluster IP only determines the family; a file without an object is an error."""
     write("all.yaml", pool("home", "192.0.2.0/29"), l2(), written("web"))
-    assert steellb("pin", "-f", tmp_path).out.startswith("1 Service pinned\n")
+    with empty_state(tmp_path) as state:
+        assert steellb("pin", "-f", tmp_path, state).out.startswith("1 Service pinned\n")
     assert '- ip: "192.0.2.0"' in (tmp_path / "pins.yaml").read_text()
     (tmp_path / "values.yaml").write_text("speaker: {}\n")
     assert steellb("pin", "-f", tmp_path).status == 2
@@ -624,5 +626,6 @@ def test_a_request_goes_first_except_with_run(steellb, tmp_path, write):
     dns["metadata"]["annotations"] = {"metallb.universe.tf/loadBalancerIPs": "192.0.2.0"}
     write("all.yaml", pool("home", "192.0.2.0/29"), l2(), written("any"), dns)
     assert services(steellb("plan", "-f", tmp_path, "-o", "json").json)["default/dns"][0] == ["192.0.2.0"]
-    steellb("pin", "-f", tmp_path)
+    with empty_state(tmp_path, {"default/dns": "192.0.2.0"}) as state:  # a new request would go first
+        steellb("pin", "-f", tmp_path, state)
     assert services(steellb("plan", "-f", tmp_path, "-o", "json").json)["default/any"][0] == ["192.0.2.0"]

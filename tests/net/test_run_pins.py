@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+from lab.empty_state import empty_state
 from lab.folder import (PATIENCE, Folder, Process, documents, endpoints, is_sanitizer_build, is_static_build, l2_advertisement, node, plan,
                         pool, service, steellb)
 from lab.lan import arp_fields, request
@@ -54,7 +55,8 @@ def planned(folder):
 
 
 def pin(folder):
-    return steellb("pin", "-f", folder.path)
+    with empty_state(folder.path) as state:
+        return steellb("pin", "-f", folder.path, state)
 
 
 def pinned(folder):

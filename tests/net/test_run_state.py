@@ -549,7 +549,10 @@ def test_nodes_agree_again_once_they_have_the_same_pins(site):
     site.put("web")
     site.put("api")
     other = Folder(shutil.copytree(site.folder.path, site.net.folder + "/other"))
-    assert steellb("pin", "-f", other.path).returncode == 0
+    trial = Process(site.net, "elm", other.path, "--state-dir", site.net.folder + "/trial").ready()
+    trial.until_status(lambda s: len(addresses(s)) == 2)
+    trial.stop()
+    assert steellb("pin", "-f", other.path, "--state-dir", site.net.folder + "/trial").returncode == 0
     site.folder.remove("api.yaml")
     (oak,) = site.join("oak")
     site.add("api", oak)
