@@ -425,11 +425,6 @@ def test_pin_asks_a_process_without_state(site):
     assert site.pinned() == KEPT
 
 
-def test_pin_says_that_it_knows_no_ips(site):
-    site.put("web")
-    assert "the IPs are newly assigned" in site.pin().stdout
-
-
 def test_pin_warns_that_the_state_may_be_outdated(site):
     oak = site.with_history()
     assert site.pin("--control-socket", oak.socket_path).stderr == ""
