@@ -80,10 +80,13 @@ def test_notes(shared_plane):
     assert "controller.tlsMinVersion: use tls.minVersion" in notes({"controller": {"tlsMinVersion": "VersionTLS12"}}, config)
 
 
-def test_an_upgrade_tells_of_the_hold_time():
+def test_an_upgrade_with_bgp_tells_of_the_hold_time():
     with ControlPlane() as plane:
         where = {"config": plane.kubeconfig("admin")}
         assert "holdTime: 90s" not in helm("install", OURS, {}, "--create-namespace", **where)
+        assert "holdTime: 90s" not in helm("upgrade", OURS, {}, **where)
+        plane.admin.create({"apiVersion": "metallb.io/v1beta2", "kind": "BGPPeer", "metadata": {"name": "router", "namespace": NAMESPACE},
+                            "spec": {"myASN": 64512, "peerASN": 64513, "peerAddress": "192.0.2.1"}})
         assert "holdTime: 90s" in helm("upgrade", OURS, {}, **where)
 
 
