@@ -171,23 +171,6 @@ static void run_seeds(const struct options *o, struct tally *t, double end)
     (void)fflush(stdout);
 }
 
-static bool run_jobs(const struct options *o, struct tally *t)
-{
-    double end = real_seconds() + (double)o->seconds;
-    bool is_whole = true;
-
-    for (int64_t i = 1; i < o->jobs; i++) {
-        if (fork() == 0) {
-            run_seeds(o, t, end);
-            _exit(0);
-        }
-    }
-    run_seeds(o, t, end);
-    for (int status; wait(&status) > 0;)
-        is_whole = is_whole && status == 0;
-    return is_whole;
-}
-
 static bool run_file(const char *path, const struct options *o, struct tally *t)
 {
     CLEANUP(script_done) struct script h = script_new();
@@ -201,21 +184,51 @@ static bool run_file(const char *path, const struct options *o, struct tally *t)
     return true;
 }
 
-/* A folder stands for its files *.txt. */
+/* A folder stands for its files *.txt. Every job lists all files, and runs those that no other job
+ * has begun. */
 static bool run_files(char **paths, const struct options *o, struct tally *t)
 {
+    int64_t listed = 0, next = t->begun++;
     bool is_whole = true;
 
     for (; *paths != NULL && is_whole; paths++) {
         CLEANUP(xfreep) char *pattern = xasprintf("%s/*.txt", *paths);
         glob_t found = {0};
+        const bool is_folder = glob(pattern, 0, NULL, &found) == 0;
 
-        if (glob(pattern, 0, NULL, &found) != 0)
-            is_whole = run_file(*paths, o, t);
-        for (size_t i = 0; i < found.gl_pathc && is_whole; i++)
-            is_whole = run_file(found.gl_pathv[i], o, t);
+        for (size_t i = 0; i < (is_folder ? found.gl_pathc : 1) && is_whole; i++) {
+            if (listed++ != next)
+                continue;
+            is_whole = run_file(is_folder ? found.gl_pathv[i] : *paths, o, t);
+            (void)fflush(stdout);
+            next = t->begun++;
+        }
         globfree(&found);
     }
+    return is_whole;
+}
+
+/* Without paths, the histories come from seeds. */
+static bool run_job(char **paths, const struct options *o, struct tally *t, double end)
+{
+    if (*paths != NULL)
+        return run_files(paths, o, t);
+    run_seeds(o, t, end);
+    return true;
+}
+
+static bool run_jobs(char **paths, const struct options *o, struct tally *t)
+{
+    double end = real_seconds() + (double)o->seconds;
+    bool is_whole;
+
+    for (int64_t i = 1; i < o->jobs; i++) {
+        if (fork() == 0)
+            _exit(!run_job(paths, o, t, end));
+    }
+    is_whole = run_job(paths, o, t, end);
+    for (int status; wait(&status) > 0;)
+        is_whole = is_whole && status == 0;
     return is_whole;
 }
 
@@ -335,7 +348,7 @@ int main(int argc, char **argv)
     }
     /* The first digest loads OpenSSL's algorithms, which each history would do again. */
     (void)SHA256((const uint8_t *)"", 0, (uint8_t[SHA256_DIGEST_LENGTH]){0});
-    is_whole = optind < argc ? run_files(argv + optind, &o, t) : run_jobs(&o, t);
+    is_whole = run_jobs(argv + optind, &o, t);
     if (!o.prints)
         print_tally(t, real_seconds() - start);
     return !is_whole ? 2 : t->failures > 0;
