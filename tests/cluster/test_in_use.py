@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A pool contains the IP of another host. A controller and speakers run with the default settings, and with the roles of deploy/rbac."""
 import json
-import socket
 import time
 
 import pytest
@@ -13,7 +12,7 @@ from lab.netns import until
 from lab.objects import endpoints, ips, l2_advertisement, node_at, pool, service
 from lab.plane import LAB, MANAGEMENT
 from lab.programs import PATIENCE
-from lab.speakers import SETTLED, VIP, assign, events, natural_owner, until_event
+from lab.speakers import VIP, assign, events, natural_owner, until_event
 
 VIP6 = "2001:db8::10"
 HOST = "ash"  # no node, unless a test makes it one
@@ -25,7 +24,7 @@ QUIET = 2  # seconds in which a speaker that does not hold an IP would announce 
 class Site:
     def __init__(self, net, announcing):
         self.net, self.admin, self.speakers, self.controllers = net, announcing.admin, announcing.speakers, announcing.controllers
-        self.plane, self.ear, self.mac = self.controllers.plane, lan.Ear(net, protocol=0x86dd), net.mac(HOST, "eth0")
+        self.plane, self.mac = self.controllers.plane, net.mac(HOST, "eth0")
         for obj in (*(node_at(n, MANAGEMENT[n]) for n in NODES), pool("home", f"{VIP}-198.18.0.19", VIP6 + "/124"), l2_advertisement()):
             self.admin.apply(obj)
 
@@ -55,16 +54,7 @@ class Site:
 
     def answering(self, ip):
         """The namespaces that answer one ARP request or Neighbor Solicitation."""
-        if ":" not in ip:
-            return self.speakers.owners(ip)
-        target = socket.inet_pton(socket.AF_INET6, ip)
-        group = bytes.fromhex("ff0200000000000000000001ff") + target[13:]
-        body = bytes([135]) + bytes(7) + target + b"\1\1" + self.speakers.mac
-        self.ear.frames()
-        self.ear.socket.send(lan.icmp6(b"\x33\x33" + group[12:], self.speakers.mac, lan.CLIENT6, socket.inet_ntop(socket.AF_INET6, group),
-                                       body))
-        time.sleep(SETTLED)
-        return {self.speakers.names[f[6:12]] for f in self.ear.frames() if f[20] == 58 and f[54] == 136 and f[62:78] == target}
+        return lan.answering(self.net, [ip], LAB)[ip]
 
     def until_announced(self, ip):
         until(lambda: self.answering(ip) - {HOST}, PATIENCE, f"a node answers for {ip}")
@@ -91,9 +81,7 @@ class Site:
 def site(wires, announcing):
     for i, name in enumerate(LAB):
         lan.address(wires, name, "eth0", f"198.18.2.{i + 1}/15", f"2001:db8::2:{i + 1}/64")
-    made = Site(wires, announcing)
-    yield made
-    made.ear.socket.close()
+    yield Site(wires, announcing)
     for name in LAB:
         wires.run(name, "ip", "addr", "flush", "dev", "eth0", "scope", "global")
 

@@ -18,7 +18,7 @@ static void check_round_trip(const struct handover_statement *s)
     r = rd_from(bytes, w.len);
     if (w.bad || handover_read_statement(&again, &r) < 0 || !ip_eq(s->ip, again.ip) ||
         s->stance != again.stance || s->asks != again.asks || s->is_bgp != again.is_bgp ||
-        s->route_len != again.route_len)
+        s->is_held != again.is_held || s->route_len != again.route_len)
         abort();
 }
 

@@ -11,6 +11,7 @@ import ipaddress
 import os
 import socket
 import struct
+import time
 
 from lab.folder import NODES, PATIENCE, Folder, Process, node
 from lab.netns import mac_bytes, until
@@ -130,6 +131,28 @@ class Ear:
 
     def until_gratuitous(self, ip, mac):
         until(lambda: mac in self.gratuitous(ip), PATIENCE, f"gratuitous frame for {ip}")
+
+
+def solicitation(mac, target):
+    packed = ipaddress.IPv6Address(target).packed
+    group = ipaddress.IPv6Address(bytes.fromhex("ff0200000000000000000001ff") + packed[13:])
+    return icmp6(b"\x33\x33" + group.packed[12:], mac, CLIENT6, group, bytes([135]) + bytes(7) + packed + b"\1\1" + mac)
+
+
+def answering(net, ips, names, seconds=0.3):
+    """For each IP of either family, the namespaces among `names` that answer one request of the client within that time."""
+    mac, found = mac_bytes(net.mac("client", "eth0")), {ip: set() for ip in ips}
+    by_mac = {mac_bytes(net.mac(name, "eth0")): name for name in names}
+    with Ear(net) as arp, Ear(net, protocol=ETH_P_IPV6) as ndp:
+        for ip in ips:
+            arp.socket.send(solicitation(mac, ip) if ":" in ip else request(mac, ip))
+        time.sleep(seconds)  # collects all replies
+        replies = [(sender, source) for _, source, op, sender, _ in map(arp_fields, arp.frames()) if op == 2]
+        replies += [(str(ipaddress.IPv6Address(f[62:78])), f[6:12]) for f in ndp.frames() if f[20] == 58 and f[54] == 136]
+    for ip, source in replies:
+        if ip in found and source in by_mac:
+            found[ip].add(by_mac[source])
+    return found
 
 
 class Wire:

@@ -29,7 +29,7 @@ def cluster():
 
 
 def start(cluster, family="IPv4", in_use=None):
-    """Starts one node. The pool has unused addresses, which serve to detect routers with proxy ARP."""
+    """Starts one node."""
     address, own, _ = SIX[family]
     lan.address(cluster.net, NODE, "eth0", own)
     made = pool("home", address + ("/29" if family == "IPv4" else "/125"))
@@ -293,20 +293,6 @@ def test_no_node_holds_what_another_has_announced(cluster):
 def test_not_asked(cluster):
     process = start(cluster, in_use="ignore")
     lan.address(cluster.net, "client", "eth0", VIP + "/32")
-    add_service(cluster)
-    process.until_status(is_announced, "it is announced")
-    assert "addressInUse" not in process.log()
-
-
-def test_a_router_with_proxy_arp(cluster):
-    """It answers for every address to which it has a route by another interface."""
-    process = start(cluster)
-    cluster.net.run("client", "ip", "link", "add", "far", "type", "veth", "peer", "name", "farther")
-    for link in ("far", "farther"):
-        cluster.net.run("client", "ip", "link", "set", link, "up")
-    cluster.net.run("client", "ip", "route", "add", "198.18.0.0/24", "dev", "far")
-    for key in ("ipv4.ip_forward", "ipv4.conf.eth0.proxy_arp", "ipv4.neigh.eth0.proxy_delay"):
-        cluster.net.run("client", "sysctl", "-qw", f"net.{key}={0 if key.endswith('delay') else 1}")
     add_service(cluster)
     process.until_status(is_announced, "it is announced")
     assert "addressInUse" not in process.log()

@@ -250,6 +250,7 @@ static void state_to(struct handover *h, uint32_t node, const struct record *r,
                      struct handover_statement s)
 {
     s.stance = r != NULL ? handover_fsm_stance(&r->fsm, node) : STANCE_NONE;
+    s.is_held = s.stance == STANCE_WANTS && r->fsm.wish.is_taken;
     /* A starting speaker says WANTS, so that no backup steps in. It may be about to resume the
      * address. */
     if (s.stance == STANCE_NONE && !s.is_bgp && is_starting(h))
@@ -774,7 +775,7 @@ static void hear(const struct event_scope *e, struct handover_heard heard,
 
     heard.stance = s.stance;
     if (!s.is_bgp)
-        e->h->options.heard(e->h->options.arg, s.ip, s.stance);
+        e->h->options.heard(e->h->options.arg, &s);
     if (r != NULL && !is_early_reply(r, &s)) {
         struct standing before = standing_of(r);
 

@@ -30,7 +30,7 @@ struct handover_options {
     /* Whether this node may start to announce an IP that no peer hands over (l2_may_begin). */
     bool (*may_begin)(void *arg, const struct node_verdict *verdict, struct ip ip);
     /* Another node has stated its stance on an IP, for Layer 2. It must not call back either. */
-    void (*heard)(void *arg, struct ip ip, enum handover_stance stance);
+    void (*heard)(void *arg, const struct handover_statement *s);
     void *arg;
 };
 
@@ -42,6 +42,7 @@ struct handover *handover_free(struct handover *h);
 struct handover_address {
     struct ip ip;
     uint8_t route_len; /* for BGP, the prefix length of its route */
+    bool is_withheld;  /* it gets no route, even if the other addresses do */
     struct handover_wish wish;
     /* Output: whether this node announces it. A new address may follow the others later. */
     bool is_announced;

@@ -6,7 +6,7 @@
 #include <errno.h>
 
 #define MAGIC UINT32_C(0x534c424f) /* "SLBO" */
-enum { FLAG_STANCE = 7, FLAG_ASKS = 8, FLAG_BGP = 16, FLAG_V6 = 32 };
+enum { FLAG_STANCE = 7, FLAG_ASKS = 8, FLAG_BGP = 16, FLAG_V6 = 32, FLAG_HELD = 64 };
 
 void handover_write_header(struct wr *w, const struct handover_header *h)
 {
@@ -45,7 +45,7 @@ int handover_read_header(struct handover_header *ret, struct rd *r)
 void handover_write_statement(struct wr *w, const struct handover_statement *s)
 {
     wr_u8(w, (uint8_t)(s->stance | (s->asks ? FLAG_ASKS : 0) | (s->is_bgp ? FLAG_BGP : 0) |
-                       (s->ip.family == IP_V6 ? FLAG_V6 : 0)));
+                       (s->ip.family == IP_V6 ? FLAG_V6 : 0) | (s->is_held ? FLAG_HELD : 0)));
     wr_u8(w, s->route_len);
     wr_ip(w, s->ip);
 }
@@ -57,6 +57,7 @@ int handover_read_statement(struct handover_statement *ret, struct rd *r)
         .stance = (enum handover_stance)(flags & FLAG_STANCE),
         .asks = (flags & FLAG_ASKS) != 0,
         .is_bgp = (flags & FLAG_BGP) != 0,
+        .is_held = (flags & FLAG_HELD) != 0,
         .route_len = rd_u8(r),
     };
 

@@ -7,7 +7,7 @@
  *
  * then statements, up to the end:
  *
- *     flags 1: the stance in the lowest three bits, 8 asks, 16 BGP, 32 IPv6 |
+ *     flags 1: the stance in the lowest three bits, 8 asks, 16 BGP, 32 IPv6, 64 held |
  *     length of the route 1 | address 4 or 16
  *
  * Further kinds and flags are ignored: they are for later versions. Pure.
@@ -56,6 +56,7 @@ struct handover_statement {
     enum handover_stance stance;
     bool asks; /* the receiver replies with its own stance */
     bool is_bgp;
+    bool is_held;      /* the sender waits because another host has the address */
     uint8_t route_len; /* BGP: length of the prefix by which the address is announced */
 };
 

@@ -22,6 +22,8 @@ struct new_ip {
     uint32_t elected; /* the node to ask, as its decide_announcer_hash; 0: none */
     unsigned ticks;   /* since that node was elected */
     bool was_held;    /* this node has found another host, or the elected node has waited */
+    bool has_host;    /* the same, but the elected node has said that it waits for a host */
+    bool has_withheld_route;
 };
 
 struct new_ips {

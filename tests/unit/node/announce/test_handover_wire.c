@@ -34,6 +34,20 @@ static void known_statements(void **state)
     assert_memory_equal(bytes, statements, w.len);
 }
 
+static void a_held_address(void **state)
+{
+    struct rd r = rd_from("\x41\x00\xc0\x00\x02\x01", 6);
+    uint8_t bytes[HANDOVER_STATEMENT_MAX];
+    struct wr w = wr_to(bytes, sizeof(bytes));
+    struct handover_statement s;
+
+    (void)state;
+    assert_int_equal(handover_read_statement(&s, &r), 0);
+    assert_true(s.stance == STANCE_WANTS && s.is_held);
+    handover_write_statement(&w, &s);
+    assert_int_equal(bytes[0], 0x41);
+}
+
 static void a_route_is_no_longer_than_its_address(void **state)
 {
     struct rd r = rd_from("\x16\x21\xc0\x00\x02\x01", 6);
@@ -81,6 +95,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(known_statements),
+        cmocka_unit_test(a_held_address),
         cmocka_unit_test(a_route_is_no_longer_than_its_address),
         cmocka_unit_test(any_number_of_kinds),
         cmocka_unit_test(other_messages_are_left_alone),
