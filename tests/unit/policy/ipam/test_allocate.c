@@ -64,25 +64,25 @@ static void run_op(struct ipam *m, const char *table, size_t number, const struc
 #define FROM6(s) GIVE_FROM, s, V6, NULL, "test", NULL, NULL
 #define FROM46(s) GIVE_FROM, s, DUAL, REQUIRE, "test", NULL, NULL
 #define FULL "no available IPs in pool test for dual IPFamily"
-#define NIL4 "[\"<nil>\"] is not allowed in config: pool test has no free IPv4 address"
-#define NIL6 "[\"<nil>\"] is not allowed in config: pool test has no free IPv6 address"
+#define NO_V4 "no available IPs in pool test for ipv4 IPFamily: pool test has no free IPv4 address"
+#define NO_V6 "no available IPs in pool test for ipv6 IPFamily: pool test has no free IPv6 address"
 
 static const struct op from_v4[] = {
     {FROM4("s1"), "test: 1.2.3.4"},
     {FROM4("s2"), "test: 1.2.3.5"},
     {FROM4("s3"), "test: 1.2.3.10"},
     {FROM4("s4"), "test: 1.2.3.11"},
-    {FROM4("s5"), NIL4},
-    {FROM4("s6"), NIL4},
+    {FROM4("s5"), NO_V4},
+    {FROM4("s6"), NO_V4},
     {RELEASE, "s1", .want = ""},
     {FROM4("s5"), "test: 1.2.3.4"},
-    {FROM4("s6"), NIL4},
+    {FROM4("s6"), NO_V4},
     {RELEASE, "s5", .want = ""},
     {GIVE_FROM, "s5", V4, NULL, "test", "TCP/80", "share", "test: 1.2.3.4"},
     {GIVE_FROM, "s6", V4, NULL, "test", "TCP/443", "share", "test: 1.2.3.4"},
     {GIVE_FROM, "s7", V4, NULL, "test", "TCP/443", "share",
-     "[\"<nil>\"] is not allowed in config: pool test has no IPv4 address that is free or can be "
-     "shared"},
+     "no available IPs in pool test for ipv4 IPFamily: pool test has no IPv4 address that is free "
+     "or can be shared"},
 };
 
 static const struct op from_v6[] = {
@@ -90,11 +90,11 @@ static const struct op from_v6[] = {
     {FROM6("s2"), "test: 1000::1"},
     {FROM6("s3"), "test: 2000::"},
     {FROM6("s4"), "test: 2000::1"},
-    {FROM6("s5"), NIL6},
-    {FROM6("s6"), NIL6},
+    {FROM6("s5"), NO_V6},
+    {FROM6("s6"), NO_V6},
     {RELEASE, "s1", .want = ""},
     {FROM6("s5"), "test: 1000::"},
-    {FROM6("s6"), NIL6},
+    {FROM6("s6"), NO_V6},
     {RELEASE, "s5", .want = ""},
     {GIVE_FROM, "s5", V6, NULL, "test", "TCP/80", "share", "test: 1000::"},
     {GIVE_FROM, "s6", V6, NULL, "test", "TCP/443", "share", "test: 1000::"},
@@ -139,7 +139,7 @@ static const struct op from_prefer[] = {
      "no available IPs in pool test-dualstack for dual IPFamily: the Service has cluster IPs of "
      "both families, but its ipFamilyPolicy is SingleStack"},
     {GIVE_FROM, "s2", V6, NULL, "test-v4", NULL, NULL,
-     "[\"<nil>\"] is not allowed in config: pool test-v4 has no IPv6 addresses"},
+     "no available IPs in pool test-v4 for ipv6 IPFamily: pool test-v4 has no IPv6 addresses"},
     {GIVE_FROM, "s6", DUAL, REQUIRE, "test-v4", NULL, NULL,
      "no available IPs in pool test-v4 for dual IPFamily: pool test-v4 has no IPv6 addresses"},
     {GIVE_FROM, "s6", V4, NULL, "nonexistentpool", NULL, NULL, "unknown pool \"nonexistentpool\""},

@@ -29,8 +29,8 @@ static const struct text_row rows[] = {
      {"IPAllocated: Assigned additional IP \"1000::\""}},
     {"no second",
      {.policy = "PreferDualStack", .cluster = DUAL, .status = "9.0.0.0"},
-     {"AdditionalAssignFailed: cannot assign additional IP in PreferDualStack: [\"9.0.0.0\" "
-      "\"<nil>\"] is not allowed in config: pool b has no IPv6 addresses"}},
+     {"AdditionalAssignFailed: cannot assign additional IP in PreferDualStack: no available IPs in "
+      "pool b for ipv6 IPFamily: pool b has no IPv6 addresses"}},
     {"dual needed",
      {.policy = "RequireDualStack"},
      {"not enough clusterips: Service requires dual stack but not enough clusterips [1.2.3.4]"}},
@@ -131,7 +131,7 @@ static const struct text_row rows[] = {
     {"unknown pool", {.pool = "x\"y"}, {FAILED "unknown pool \"x\\\"y\""}},
     {"pool of the other family",
      {.pool = "b", .cluster = "3000::1"},
-     {FAILED "[\"<nil>\"] is not allowed in config: pool b has no IPv6 addresses"}},
+     {FAILED "no available IPs in pool b for ipv6 IPFamily: pool b has no IPv6 addresses"}},
     {"nothing dual",
      {.policy = "RequireDualStack", .cluster = DUAL, .pool = "b"},
      {FAILED "no available IPs in pool b for dual IPFamily: pool b has no IPv6 addresses"}},
