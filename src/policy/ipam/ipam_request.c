@@ -129,6 +129,7 @@ static enum ipam_code read_annotation(struct claim *c, const char *list, struct 
     size_t count = count_pieces(list), n = 0;
     struct ip *ips = arena_calloc(a, count, sizeof(*ips));
     enum ipam_code code;
+    enum stack unused;
 
     for (const char *at = list; n < count; n++) {
         size_t len = strcspn(at, ",");
@@ -138,9 +139,8 @@ static enum ipam_code read_annotation(struct claim *c, const char *list, struct 
                                                          .text = arena_strdup(a, list)});
         at += len + (at[len] == ',');
     }
-    code = service_parts_in(ips, count) <= c->parts
-               ? IPAM_OK
-               : stack_of_ips(&c->ip_families, ips, count, why);
+    code =
+        service_parts_in(ips, count) <= c->parts ? IPAM_OK : stack_of_ips(&unused, ips, count, why);
     if (code != IPAM_OK)
         return code;
     c->ips = ips;
@@ -166,7 +166,6 @@ static enum ipam_code read_ips(struct claim *c, struct arena *a, struct ipam_rea
                                                      .text = arena_strdup(a, field)});
     c->ips = ip;
     c->ip_count = 1;
-    c->ip_families = stack_of_family(ip->family);
     return IPAM_OK;
 }
 

@@ -365,7 +365,19 @@ static void test_families(void **state)
          "default: 1.2.3.9",
          "",
          ""},
-        {NULL, {.policy = PDS, .cluster = DUAL, .lb_ip = "1.2.3.9"}, "-", "AllocationFailed", "r"});
+        {NULL,
+         {.policy = PDS, .cluster = DUAL, .lb_ip = "1.2.3.9"},
+         "default: 1.2.3.9",
+         "IPAllocated",
+         ""},
+        {NULL,
+         {.policy = PDS, .cluster = DUAL, .lb_ips = "1000::1", .status = "1.2.3.9"},
+         "default: 1000::1",
+         "IPAllocated",
+         "r"},
+        {NULL, {.policy = RDS, .cluster = DUAL, .lb_ips = "1000::1"}, "-", "AllocationFailed", "r"},
+        {NULL, {.policy = PDS, .lb_ips = "1000::1"}, "-", "AllocationFailed", ""},
+        {NULL, {.policy = PDS, .lb_ips = "1.2.3.9,1000::1"}, "-", "AllocationFailed", ""});
     TURNS("dual to single",
           {"a", {.policy = RDS, .cluster = DUAL}, "default: 1.2.3.0 1000::", "IPAllocated", ""},
           {NULL, {.status = "1.2.3.0,1000::"}, "default: 1.2.3.0", "", "r"});
