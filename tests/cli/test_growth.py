@@ -140,7 +140,7 @@ ASSUMED = {
     "the same with the field": (LAN, web(), web(loadBalancerIP="192.0.2.240"), 4),
     "the request moves to the annotation": (LAN, web(loadBalancerIP="192.0.2.245"), web({IPS: "192.0.2.245"}), 0),
     "the request goes": (LAN, web({IPS: "192.0.2.245"}), web(), 0),
-    "a request outside the pools is corrected": (LAN, web({IPS: "192.0.2.1"}), web({IPS: "192.0.2.241"}), 0),
+    "a request outside the pools is corrected": (LAN, web({IPS: "192.0.2.1"}), web({IPS: "192.0.2.241"}), 4),
     "the pools are elsewhere": ([], web({IPS: "192.0.2.1"}), web({IPS: "192.0.2.2"}), 4),
     "the assumed pool is requested": (TWO, web(), web({"metallb.io/address-pool": "edge"}), 4),
     "the only pool is requested": (LAN, web(), web({"metallb.io/address-pool": "home"}), 0),

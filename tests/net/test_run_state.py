@@ -294,6 +294,23 @@ def test_a_new_request_takes_no_requested_ip(site):
     assert addresses(site.start().status()) == {"web": [FIRST], "api": []}
 
 
+@pytest.mark.parametrize("is_running", [True, False], ids=["running", "stopped"])
+def test_a_request_outside_all_pools_takes_no_ip_away(site, is_running):
+    oak = site.with_history()
+    if not is_running:
+        oak.stop()
+    site.put("api", loadBalancerIP="198.18.0.1")
+    if is_running:
+        oak.until_status(lambda s: any("198.18.0.1" in entry.get("failedRequest", "") for entry in s["services"]))
+        assert addresses(oak.status()) == KEPT
+        oak.stop()
+    oak = site.start()
+    assert addresses(oak.status()) == KEPT
+    oak.until_log("so it keeps its IP")
+    site.put("api", loadBalancerIP=THIRD)
+    oak.until_status(lambda s: addresses(s) == {**KEPT, "api": [THIRD]})
+
+
 def test_a_refused_request_stays_refused(site):
     oak = site.with_history()
     site.add("aaa", oak, loadBalancerIP=FIRST)

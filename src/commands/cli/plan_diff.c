@@ -9,6 +9,7 @@
 #include "plan/plan.h"
 #include "plan/plan_growth.h"
 #include "plan/plan_reach.h"
+#include "plan/plan_requests.h"
 #include "plan/plan_unknown_ip.h"
 #include "repository/backstop.h"
 #include "repository/overlays.h"
@@ -183,7 +184,21 @@ static bool check_sessions(struct diff *d, const struct view *v, struct arena *a
     return count > 0 && count == v->verdict->addr_count && !edits_a_peer(d);
 }
 
-/* The plan itself warns of a Service that has an IP, but is not announced. */
+static void compare_requests(struct diff *d, size_t i, size_t k)
+{
+    const struct ipam_service *old = &d->old->allocations[i], *s = &d->new->allocations[k];
+    const char *failure;
+
+    if (old->verdict.addr_count == 0 || is_not_assigned_yet(d, old) || s->verdict.addr_count == 0 ||
+        s->service->service.part > 0)
+        return;
+    failure = plan_failed_request(d->new, k, d->arena);
+    d->failed_count +=
+        failure != NULL && !str_eq(failure, plan_failed_request(d->old, i, d->arena));
+}
+
+/* The plan itself warns of a failed request, and of a Service that has an IP, but is not announced.
+ */
 static void check_new_service(struct diff *d, size_t k)
 {
     CLEANUP(arena_freep) struct arena *scratch = arena_new();
@@ -193,7 +208,7 @@ static void check_new_service(struct diff *d, size_t k)
         p->is_cluster || p->is_standalone || (p->cfg->pool_count > 0 && !p->lacks_config);
     bool is_served;
 
-    if (v.pending != NULL)
+    if (v.pending != NULL && plan_failed_request(p, k, scratch) == NULL)
         fault_add(&d->warnings, v.service, "it would get no IP%s: %s",
                   has_all_config ? "" : " from the pools in these files",
                   plan_pending_text(&v, scratch));
@@ -226,6 +241,7 @@ static void compare_services(struct diff *d)
             check_new_service(d, k++);
         } else {
             compare_addresses(d, &old->allocations[i], &new->allocations[k]);
+            compare_requests(d, i, k);
             compare_owners(d, i, k);
             compare_gateways(d, i, k);
             compare_reach(d, i++, k++);
@@ -412,6 +428,7 @@ void diff_compute(struct diff *ret, const struct plan *old, const struct plan *n
         d.edits = edits_between(old, new, d.arena);
         d.unrendered = unrendered_compare(old, new, d.arena);
         d.disturbs = d.unrendered.disturbs;
+        d.failed_count = d.unrendered.failed_count;
         compare_services(&d);
     }
     if (d.comparable && is_old_good)

@@ -61,6 +61,7 @@ struct diff {
     size_t route_count, route_cap;
     size_t retired_count;  /* Services with an IP that are deleted, or get another type */
     size_t unserved_count; /* new Services that get no IP or are not announced, as warnings say */
+    size_t failed_count;   /* Services with an IP whose request begins to fail, as warnings say */
     struct fault_list warnings; /* of the new plan, without those of the old one */
 };
 

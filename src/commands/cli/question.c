@@ -89,7 +89,7 @@ static enum weight weight_of(const struct question *q)
     if (!question_is_change(q))
         return q->files.plan->faults.count == 0 ? CHANGES_NOTHING : DOES_HARM;
     diff_compute(&d, q->below.plan, q->files.plan);
-    if (!d.comparable || d.disturbs)
+    if (!d.comparable || d.disturbs || d.failed_count > 0)
         return DOES_HARM;
     if (d.unevaluated.count > 0)
         return IS_UNEVALUATED;

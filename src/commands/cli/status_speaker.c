@@ -555,6 +555,8 @@ static void add_services(struct text *out, const json_t *services)
             text_printf(out, " from %s", json_member_text(s, "answeredBy"));
         else
             add_announcers(out, s);
+        if (json_object_get(s, "failedRequest") != NULL)
+            text_printf(out, "; %s", json_member_text(s, "failedRequest"));
         if (answers != NULL)
             text_printf(out, "; the endpoint on this node is %sready",
                         json_is_true(answers) ? "" : "not ");

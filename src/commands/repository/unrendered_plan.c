@@ -179,7 +179,7 @@ static bool is_announced_afterwards(const struct comparison *c, const struct poo
     return p->l2_count > 0 || (p->bgp_count > 0 && !loses_all_peers);
 }
 
-/* A Service keeps an address that it no longer requests, unless it requests another one. */
+/* A Service keeps an address that it no longer requests, unless it requests one of a pool. */
 static void compare_address(const struct comparison *c, const char *path, struct ip ip)
 {
     const struct pool *before = pool_with(c->old, ip), *after = pool_with(c->new, ip);
@@ -189,10 +189,14 @@ static void compare_address(const struct comparison *c, const char *path, struct
         return;
     if (!requests(c->after, ip))
         change.to = only_in(c->after, path, ip.family, c->before);
-    if (change.to.family != IP_NONE && pool_with(c->new, change.to) != NULL)
+    if (change.to.family != IP_NONE && pool_with(c->new, change.to) == NULL) {
+        c->diff->failed_count += after != NULL && !unrendered_has_pool(c->new->unrendered, NULL);
+        change.to = (struct ip){0};
+    }
+    if (change.to.family != IP_NONE)
         change.outcome = REQUEST_MOVES;
-    else if (change.to.family != IP_NONE || after == NULL)
-        change = (struct request_change){.outcome = REQUEST_LOSES, .path = path, .from = ip};
+    else if (after == NULL)
+        change.outcome = REQUEST_LOSES;
     else if (is_advertised(before) && !is_announced_afterwards(c, after))
         change.outcome = REQUEST_UNANNOUNCED;
     else if (gateway_loss(c->old, c->new, ip).family != IP_NONE)

@@ -30,6 +30,7 @@ struct request_change {
 struct unrendered_diff {
     struct request_change *changes; /* owned */
     size_t count, cap;
+    size_t failed_count; /* IPs that stay, because the new request is in no pool */
     bool disturbs;
     struct string_list changed; /* the names of those that differ, or exist in one plan only */
     struct string_list same;

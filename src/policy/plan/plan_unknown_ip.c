@@ -35,25 +35,12 @@ static bool has_all_pools(const struct plan *p)
     return p->cfg->pool_count > 0 && !p->lacks_config;
 }
 
-/* Other refusals depend on the order of the Services, or leave a Service the IP that it had. */
-static bool is_certainly_pending(const struct edit *e)
-{
-    for (size_t i = 0; i < e->verdict->event_count && has_all_pools(e->old); i++) {
-        const enum ipam_code code = e->verdict->events[i].why.code;
-
-        if (code == IPAM_NOT_IN_ANY_POOL || code == IPAM_UNKNOWN_POOL)
-            return true;
-    }
-    return false;
-}
-
 /* A Service with a UID was exported from a cluster, so an empty status means that it has no IP. */
 static bool is_ip_known(const struct edit *e)
 {
     if (e->before->service.ingress_count > 0 || !str_empty(e->before->meta.uid))
         return true;
-    return e->verdict->addr_count > 0 ? !str_empty(requested_ips(e->before))
-                                      : is_certainly_pending(e);
+    return e->verdict->addr_count > 0 && !str_empty(requested_ips(e->before));
 }
 
 static bool is_pool_known(const struct edit *e)

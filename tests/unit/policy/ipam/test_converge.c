@@ -72,7 +72,7 @@ static const struct mutation mutations[] = {
     {"IP outside requested pool", {.lb_ips = "1.2.3.1", .pool = "pool2"}, "", true},
     {"annotation is garbage", {.lb_ips = "please"}, "", true},
     {"two of a family", {.lb_ips = "1.2.3.1,1.2.3.2"}, "", true},
-    {"outside, held", {.lb_ip = "1.2.3.4", .status = "1.2.3.1"}, "", true},
+    {"outside, held", {.lb_ip = "1.2.3.4", .status = "1.2.3.1"}, "1.2.3.1", true},
     {"pool", {.pool = "pool1"}, "1.2.3.0", false},
     {"other pool", {.pool = "pool2", .status = "1.2.3.0"}, "3.4.5.6", false},
     {"unknown pool", {.pool = "does-not-exist"}, "", true},
@@ -252,7 +252,21 @@ static void test_requests(void **state)
 {
     (void)state;
     TURNS("new request, infeasible", {"a", {0}, "default: 1.2.3.0", "IPAllocated", ""},
-          {NULL, {.status = "1.2.3.0", .lb_ip = "9.9.9.9"}, "-", "AllocationFailed", "r"});
+          {NULL,
+           {.status = "1.2.3.0", .lb_ip = "4.5.6.7"},
+           "default: 1.2.3.0",
+           "LoadBalancerFailed",
+           "k"},
+          {"b", {.status = "1.2.3.0", .lb_ip = "4.5.6.7"}, "second: 4.5.6.7", "IPAllocated", "r"},
+          {"a",
+           {.status = "4.5.6.7", .lb_ip = "4.5.6.7"},
+           "-",
+           "ClearAssignment,AllocationFailed",
+           ""});
+    TURNS("request for an address in use",
+          {"a", {.name = "s2"}, "default: 1.2.3.0", "IPAllocated", ""},
+          {NULL, {0}, "default: 1.2.3.1", "IPAllocated", ""},
+          {NULL, {.status = "1.2.3.1", .lb_ip = "1.2.3.0"}, "-", "AllocationFailed", "r"});
     TURNS("new request", {"a", {0}, "default: 1.2.3.0", "IPAllocated", ""},
           {NULL, {.status = "1.2.3.0", .lb_ip = "1.2.3.7"}, "default: 1.2.3.7", "IPAllocated", "r"},
           {NULL, {.status = "1.2.3.7"}, "default: 1.2.3.7", "", ""});
@@ -264,10 +278,12 @@ static void test_requests(void **state)
          "-",
          "ClearAssignment,LoadBalancerFailed",
          "r"});
-    TURNS("requested pool", {"b", {0}, "default: 1.2.3.0", "IPAllocated", ""},
-          {NULL, {.status = "1.2.3.0", .pool = "second"}, "second: 4.5.6.0", "IPAllocated", "r"},
-          {NULL, {.status = "4.5.6.0"}, "second: 4.5.6.0", "", ""},
-          {NULL, {.status = "4.5.6.0", .pool = "gone"}, "-", "AllocationFailed", "r"});
+    TURNS(
+        "requested pool", {"b", {0}, "default: 1.2.3.0", "IPAllocated", ""},
+        {NULL, {.status = "1.2.3.0", .pool = "second"}, "second: 4.5.6.0", "IPAllocated", "r"},
+        {NULL, {.status = "4.5.6.0"}, "second: 4.5.6.0", "", ""},
+        {NULL, {.status = "4.5.6.0", .pool = "gone"}, "second: 4.5.6.0", "LoadBalancerFailed", "k"},
+        {"a", {.status = "4.5.6.0", .pool = "gone"}, "-", "ClearAssignment,AllocationFailed", ""});
     TURNS(
         "order of a requested pair",
         {"a",
@@ -290,9 +306,9 @@ static void test_requests(void **state)
          ""},
         {NULL,
          {.policy = PDS, .cluster = DUAL, .lb_ips = "9.2.3.7,1000::1", .status = "1.2.3.7,1000::1"},
-         "-",
-         "AllocationFailed",
-         "r"});
+         "default: 1.2.3.7 1000::1",
+         "LoadBalancerFailed",
+         "k"});
     TURNS("empty annotation hides the deprecated one",
           {"b",
            {.pool = "", .annotations = "metallb.universe.tf/address-pool=second"},
