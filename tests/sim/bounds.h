@@ -43,7 +43,8 @@
  *                                                               pool has got a prefix. It was
  *                                                               changed after the edit of one on
  *                                                               its address, and another
- *                                                               controller has begun.
+ *                                                               controller has begun. A request
+ *                                                               that no pool can meet is no edit.
  *   A2-family       A Service gets another IPv4 address of the  The Service was edited. It has a
  *                   same pool, although only the pool's IPv6    sharing key or several addresses.
  *                   range has changed.

@@ -472,6 +472,10 @@ static const struct choice {
     {INVALID, REQUEST, 3,
      .pattern =
          "apply s$S metallb.io/<loadBalancerIPs=x|loadBalancerIPs=192.0.2.1|address-pool=x>"},
+    {INVALID, REQUEST, 3, .pattern = "apply s$S metallb.io/loadBalancerIPs=192.0.2.1",
+     .undo = "apply s$= metallb.io/loadBalancerIPs="},
+    {INVALID, REQUEST, 3, .pattern = "apply s$S metallb.io/address-pool=x",
+     .undo = "apply s$= metallb.io/address-pool="},
     {INVALID, SEVERAL, 3, .pattern = "apply s$S steellb.io/addresses=<0|9|x>"},
     {INVALID, STEADY, 2, .pattern = "apply s$S steellb.io/home=gone"},
     {INVALID, YIELD, 1, .pattern = "apply s$S steellb.io/yield=x"},

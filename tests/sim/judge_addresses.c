@@ -16,6 +16,7 @@ static struct {
     struct facts *versions;
     size_t count, cap;
     unsigned edited_services, edited_pools, renumbered_pools; /* since then */
+    unsigned mistyped_services; /* those of edited_services whose only edits were typing errors */
     unsigned reshaped_pools; /* those of edited_pools where more than the IPv6 range has changed */
     int64_t busy_at;         /* the last time that was no rest */
     int64_t retries_until;   /* of writes that have failed */
@@ -297,7 +298,8 @@ static void check_kept_by(int service, const struct service_facts *was)
     CLEANUP(text_done) struct text new = {0};
     unsigned from, to;
 
-    if (keeps(was, now, false) || (state.edited_services & 1U << service) != 0 ||
+    if (keeps(was, now, false) ||
+        (state.edited_services & ~state.mistyped_services & 1U << service) != 0 ||
         is_later_of_two(service, was))
         return;
     check_other_family(service, was);
@@ -335,7 +337,8 @@ static void on_service_written(int service, const struct service_facts *was, con
     }
     if (now->object != NULL)
         check_kept_by(service, was);
-    if ((state.edited_services >> service & 1) == 0 && state.edited_pools == 0)
+    if (((state.edited_services & ~state.mistyped_services) >> service & 1) == 0 &&
+        state.edited_pools == 0)
         node_ips_on_written(service, &state.versions[0]);
     state.overwritten[service] = *was;
     state.written_at[service] = clock_now();
@@ -393,6 +396,29 @@ static void on_pool_changed(const struct api_change *c, int pool)
     }
 }
 
+/* No step creates a pool with that name or address. */
+static bool is_typing_error(const struct api_change *c)
+{
+    static const char *const typos[][2] = {{"metallb.io/" ANNOTATION_POOL, "x"},
+                                           {"metallb.io/" ANNOTATION_IPS, "x"},
+                                           {"metallb.io/" ANNOTATION_IPS, "192.0.2.1"}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(typos) && c->before != NULL && c->after != NULL; i++) {
+        CLEANUP(json_decrefp) json_t *mistyped = NULL;
+
+        if (!str_eq(json_annotation(c->after->json, typos[i][0]), typos[i][1]))
+            continue;
+        mistyped = json_deep_copy(c->before->json);
+        if (json_at(mistyped, "metadata.annotations") == NULL)
+            json_object_set_new(json_at(mistyped, "metadata"), "annotations", json_object());
+        json_object_set_new(json_at(mistyped, "metadata.annotations"), typos[i][0],
+                            json_string(typos[i][1]));
+        if (requests_are_same(&(struct api_object){.json = mistyped}, c->after))
+            return true;
+    }
+    return false;
+}
+
 static void on_service_edited(const struct api_change *c, int service, const struct facts *before)
 {
     const struct outside_facts *outside = &facts()->outside[service];
@@ -400,6 +426,10 @@ static void on_service_edited(const struct api_change *c, int service, const str
     if (outside->external.family != IP_NONE || outside->foreign.family != IP_NONE)
         kept_turn_off();
     if (c->before == NULL || c->after == NULL || !requests_are_same(c->before, c->after)) {
+        if (!is_typing_error(c))
+            state.mistyped_services &= ~(1U << service);
+        else if ((state.edited_services & 1U << service) == 0)
+            state.mistyped_services |= 1U << service;
         state.edited_services |= 1U << service;
         note_addresses(service);
         kept_on_edit(service, &before->services[service]);
@@ -623,6 +653,7 @@ bool addresses_look(void)
     if (verdict_counts("A4-plan"))
         check_plan();
     state.edited_services = state.edited_pools = state.renumbered_pools = state.reshaped_pools = 0;
+    state.mistyped_services = 0;
     memset(state.at_edit, 0, sizeof(state.at_edit));
     memset(state.earlier, 0, sizeof(state.earlier));
     memset(state.failing_since, 0, sizeof(state.failing_since));
