@@ -19,6 +19,7 @@ A measurement is stopped after --patience seconds, and its figures are printed a
 With --against, another build of SteelLB takes the place of MetalLB, and no goals are shown.
 
 It runs a real etcd, kube-apiserver and MetalLB. Unlike the builds for the tests, these use Go's default optimizations.
+With KUBERNETES=prebuilt, it downloads etcd and kube-apiserver instead of compiling them.
 - A measurement starts when the API server is idle.
 - Startup times include `ip netns exec` and `setpriv`, which add a few milliseconds for both products.
 - When a speaker starts, the other node's speaker is already running. SteelLB waits up to 0.5 s to find it before announcing anything.
@@ -27,7 +28,8 @@ It runs a real etcd, kube-apiserver and MetalLB. Unlike the builds for the tests
   Service at startup, which shows as `writes` in the memory table.
 - `seen -> address seen` is the time between two watch events: the creation of a Service and the assignment of its IP. It is compared with
   the round-trip time of a PUT request. The script uses real-time priority for this measurement.
-- `address seen -> frame` can be negative, because the speaker may receive the watch event before the script does.
+- `address seen -> frame` includes SteelLB's check that no other host has the IP, because the node is in the pool's subnet. MetalLB has no
+  such check. Its time can be negative, because the speaker may receive the watch event before the script does.
 - `>` marks a lower bound, which is the value reached at the timeout (`--patience`). `<` marks a ratio to such a value.
 """
 import os
@@ -39,7 +41,7 @@ import common
 import measures
 import worlds
 from lab import roles
-from lab.programs import Cannot, folder_of
+from lab.programs import Cannot, folder_of, kube_command
 from measures import AtLeast
 
 OURS, PEER = roles.STEELLB.name, roles.METALLB.name
@@ -167,7 +169,7 @@ def latency(setting, args):
     show("latency, %s, %d more" % (services(count), args.created), runs, [
         Row("put 50", "round trip of a PUT, p50", "s"), Row("status 50", "seen -> address seen, p50", "s"),
         Row("status 99", "seen -> address seen, p99", "s"), Row("trips", "  in round trips, p50", "x", limit=1.2),
-        Row("frame 50", "address seen -> frame, p50", "s", limit=0.001), Row("frame 99", "address seen -> frame, p99", "s"),
+        Row("frame 50", "address seen -> frame, p50", "s"), Row("frame 99", "address seen -> frame, p99", "s"),
         Row("all 50", "creation sent -> frame, p50", "s"), Row("all 99", "creation sent -> frame, p99", "s")])
 
 
@@ -237,11 +239,13 @@ def parse():
     return args
 
 
-def build():
+def build(with_metallb: bool) -> None:
     """Builds the cluster's programs (minutes on the first run); exits as skipped if they are unavailable."""
     try:
-        for module in ("kube", "metallb"):
-            folder_of(module)
+        for name in ("etcd", "kube-apiserver"):
+            kube_command(name)
+        if with_metallb:
+            folder_of("metallb")
     except Cannot as reason:
         print("skipped: %s" % reason)
         sys.exit(common.SKIPPED)
@@ -251,8 +255,8 @@ def main():
     args = parse()
     sys.setswitchinterval(SWITCH_S)
     with common.open_net() as net:
-        build()
         found = [c for c in contestants(args.steellb, args.against) if c.name in [*args.contestants, OTHER_BUILD]]
+        build(roles.METALLB in found)
         print("about %.0f minutes" % minutes(args, found), flush=True)
         with worlds.Worlds(net) as made:
             setting = Setting(args, made, found)

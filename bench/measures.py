@@ -230,7 +230,7 @@ def create_services(client, count):
 
 def latency(setting, contestant, count, created):
     """Lists of seconds: `put`, and for each Service that was created `status`, `frame` and `all`."""
-    with Stage(setting, contestant, "settled", count) as stage, stage.ear() as ear:
+    with setting.worlds.in_the_subnet(), Stage(setting, contestant, "settled", count) as stage, stage.ear() as ear:
         stage.controller()
         stage.speaker()
         stage.until_announced(ear, count)

@@ -18,10 +18,12 @@ no address; the other end of that cable is an interface of the node's name in th
 oak, which announces all whether elm has a speaker too or not.
 """
 import concurrent.futures
+import contextlib
 import ipaddress
 import os
 import shutil
 import threading
+from collections.abc import Iterator
 
 import common  # noqa: F401  (finds tests/lab)
 from lab import objects
@@ -206,6 +208,16 @@ class Worlds:
             self.net.run(name, "ip", "addr", "add", at + "/24", "dev", "eth1")
         self.net.bridge("plane", "mgmt", *ADDRESSES)
         self.net.run("plane", "ip", "addr", "add", PLANE + "/24", "dev", "mgmt")
+
+    @contextlib.contextmanager
+    def in_the_subnet(self) -> Iterator[None]:
+        """Gives the announcing node an address in the pool's subnet for a while. Without one, SteelLB cannot check a new IP."""
+        address = ("198.19.0.10/15", "dev", "eth0")
+        self.net.run(ANNOUNCER, "ip", "addr", "add", *address)
+        try:
+            yield
+        finally:
+            self.net.run(ANNOUNCER, "ip", "addr", "del", *address)
 
     def share_the_link(self) -> None:
         """Puts all nodes into the pool's subnet, with a table like kube-proxy's, so that they can forward connections.
