@@ -23,7 +23,7 @@ CHOSEN = [
 ]
 
 REASON = netns.missing() or Bird.missing()
-pytestmark = [pytest.mark.full, pytest.mark.skipif(bool(REASON), reason=str(REASON))]
+pytestmark = pytest.mark.skipif(bool(REASON), reason=str(REASON))
 
 
 @pytest.fixture(scope="module")

@@ -195,6 +195,7 @@ def test_port_is_taken(plane):
             hooks.until_ready()
 
 
+@pytest.mark.quick("The webhook's certificate is renewed before it expires")
 def test_near_its_end(plane, tmp_path):
     """A certificate with a month left is renewed while the webhooks run, by the same authority."""
     with Hooks(plane) as hooks:

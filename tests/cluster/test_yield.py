@@ -15,8 +15,6 @@ from lab.plane import MANAGEMENT, PLANE, build_lab
 from lab.programs import PATIENCE
 from lab.speakers import Speakers, natural_owner
 
-pytestmark = pytest.mark.full
-
 NODES = ("oak", "elm", "fir")
 
 
