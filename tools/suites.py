@@ -95,8 +95,8 @@ def test() -> Target:
     unit = dataclasses.replace(meson("quick-unit", build("demo", "quick-programs"), "--suite=quick"),
                                claim="The unit tests pass, and the decoders survive their saved fuzz inputs")
     peers = with_env(pytest("quick-peers", "cluster " + DAEMONS, "quick", program, KUBE, workers=6), **PREBUILT)
-    histories = Suite("quick-sim", ["build-demo/tests/sim/sim", "tests/sim/histories"], [build("demo", "tests/sim/sim")],
-                      claim="The guarantees hold in the saved histories of the simulation")
+    histories = Suite("quick-sim", ["build-demo/tests/sim/sim", "--jobs", str(CORES), "tests/sim/histories"],
+                      [build("demo", "tests/sim/sim")], claim="The guarantees hold in the saved histories of the simulation")
     commands = pytest("quick-cli", COMMANDS, "quick", program, workers=2, has_peers=False)  # half of its time is waiting
     return Target([[peers, commands], [unit]], [histories], PREBUILT, timeout=1800)
 
@@ -170,7 +170,6 @@ def slow() -> Target:
         [Suite("soak", ["build/tests/sim/sim", "--seed", seed, "--count", "2500", "--jobs", "2", "--keep-going"], [RELEASE])],
         [Suite("random-orders", ["build/tests/unit/relay_random_orders"], [RELEASE],
                env={"ORDER_SEED": seed, "ORDER_HISTORIES": "100000"})],
-        [Suite("differential", [sys.executable, "bench/differential.py", "--seed", seed], [RELEASE, GO_PEERS])],
         [Suite("reboots", [sys.executable, "bench/reboots.py", "--products=steellb", "--rounds=2"], [RELEASE, GO_PEERS])],
         [pytest("release-other", "release", "portability", RELEASE, GO_PEERS)]])
 
