@@ -201,8 +201,21 @@ def test_a_named_target_port_must_exist(plan, port, status):
     assert result.status == status and "nothing changes" not in result.out, result.out
 
 
+@pytest.mark.parametrize("target", ["next", 9999])
+@pytest.mark.parametrize("old, new, publishes, status", [
+    ({}, {}, False, 0), ({}, {"ready": False}, False, 4), ({}, {"terminating": True}, False, 4), ({}, {"ready": False}, True, 0),
+    ({}, {"ready": False, "phase": "Pending", "ip": ""}, True, 4), ({"terminating": True}, {"ready": False}, False, 4),
+    ({"terminating": True}, {}, False, 0), ({"ready": False}, {}, False, 0)])
+def test_only_pods_that_get_connections_have_the_target_port(plan, target, old, new, publishes, status):
+    updated = pod("db-1", **{"ip": "198.18.1.2", **new})
+    updated["spec"]["containers"][0]["ports"] = [{"name": "next", "containerPort": 9999}]
+    before, after = (db(ports=[{"port": 80, "targetPort": port}], publishNotReadyAddresses=publishes) for port in ("sql", target))
+    result = plan([*BASE, before, published(), pod(**old), updated], after)
+    assert (result.status, "update the Pods first" in " ".join(result.out.split())) == (status, status == 4), result.out
+
+
 @pytest.mark.parametrize("declared, target, status, words", [
-    ([5432], 9999, 4, "port 80 would go to 9999/TCP, but its Pods declare only other ports, such as 5432/TCP"),
+    ([5432], 9999, 4, "port 80 would go to 9999/TCP, but the Pods that get its connections declare only other ports, such as 5432/TCP"),
     ([5432, 9999], 9999, 0, None), ([], 9999, 0, "assumed to listen on the new targetPort 9999/TCP"), ([8080], 5432, 0, None)])
 def test_a_new_number_as_the_target_port(plan, declared, target, status, words):
     made = pod()
@@ -218,7 +231,7 @@ def test_a_new_number_as_the_target_port(plan, declared, target, status, words):
 def test_a_port_that_replaces_another_one(plan, ports, target):
     result = plan([*BASE, db(ports=[{"port": 5432}]), published(), pod()], db(ports=ports))
     assert result.status == (4 if target else 0), result.out
-    assert f"would go to {target}, but its Pods declare only other ports" in result.out if target else "targetPort" not in result.out
+    assert f"would go to {target}, but the Pods that get" in result.out if target else "targetPort" not in result.out
 
 
 def test_a_replaced_port_beside_one_with_its_old_target(plan):
