@@ -377,18 +377,16 @@ static void decide_add_wanted_interfaces(struct text *t, const struct decide_ser
     text_add(t, names.count > 1 ? " name" : " names");
 }
 
-static void add_l2_no_interface(struct text *t, const struct decide_world *w,
-                                const struct decide_service *s, size_t node)
+static void add_lacked_interfaces(struct text *t, const struct decide_world *w,
+                                  const struct decide_service *s, size_t node)
 {
     const struct decide_node *n = &w->nodes[node];
 
-    text_printf(t, "node %s has no interface ", node_name(w, node));
     decide_add_wanted_interfaces(t, s, node);
     if (n->interfaces.count > 0) {
         text_add(t, "; it has ");
         decide_add_names(t, &n->interfaces);
     }
-    add_advice(t, STEP_NO_INTERFACE);
 }
 
 static void add_l2_node_address(struct text *t, const struct decide_world *w,
@@ -432,7 +430,9 @@ void l2_candidate_text(struct text *t, const struct decide_world *w, const struc
         text_add(t, l2_shared(s, a)->text);
         return;
     case L2_NO_INTERFACE:
-        add_l2_no_interface(t, w, s, c->node);
+        text_printf(t, "node %s has no interface ", node_name(w, c->node));
+        add_lacked_interfaces(t, w, s, c->node);
+        add_advice(t, STEP_NO_INTERFACE);
         return;
     case L2_NODE_ADDRESS:
         add_l2_node_address(t, w, s, c->node);
@@ -651,6 +651,22 @@ static void add_present_interfaces(struct text *t, const struct decide_world *w)
     decide_add_names(t, &names);
 }
 
+/* Whether every node, eligible or not, reports that it lacks the interfaces that `node` needs. */
+static bool all_lack_interfaces(const struct decide_world *w, const struct l2_verdict *v,
+                                size_t node, struct arena *a)
+{
+    bool all;
+    const struct string_list names = decide_l2_interfaces(v, node, a, &all);
+
+    for (size_t i = 0; i < w->cfg->nodes.count; i++) {
+        for (size_t k = 0; k < names.count; k++) {
+            if (!string_list_has(&w->nodes[i].absent, names.items[k]))
+                return false;
+        }
+    }
+    return true;
+}
+
 static const struct problem *l2_step(const struct decide_world *w, const struct decide_service *s,
                                      const struct l2_verdict *v, struct arena *a)
 {
@@ -680,6 +696,11 @@ static const struct problem *l2_step(const struct decide_world *w, const struct 
         decide_add_l2_names(&t, v->advs, v->adv_count);
         p = ruled_out(w, s, steps, text_str(&t), a);
         return p != NULL ? p : counted(&n, a);
+    }
+    if (!all_lack_interfaces(w, v, v->candidates[0].node, a)) {
+        add_lacked_interfaces(&t, w, s, v->candidates[0].node);
+        return PROBLEM(a, NODE_WITHOUT_INTERFACE, node_name(w, v->candidates[0].node), text_str(&t),
+                       decide_step_advice(STEP_NO_INTERFACE));
     }
     decide_add_wanted_interfaces(&t, s, v->candidates[0].node);
     add_present_interfaces(&t, w);
