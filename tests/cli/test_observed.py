@@ -200,6 +200,19 @@ def test_the_hold_time_is_the_negotiated_one(cluster, hold_s, of_fir, lost_s, na
     assert (f"hold time of up to {named_s} s" in said) if named_s else ("hold time" not in said), said
 
 
+@pytest.mark.parametrize(("lost_s", "is_named"), [(15, True), (100, False)])
+@pytest.mark.parametrize(("nodes", "policy"), [(tuple(IPS), "Cluster"), (tuple(IPS), "Local"), (("fir",), "Cluster"), (("fir",), "Local")])
+def test_the_hold_time_is_named_beside_another_cause(cluster, nodes, policy, lost_s, is_named):
+    by_bgp(cluster, "tor")
+    ports = [{"port": 53, "protocol": "UDP"}]
+    cluster.service(ports=ports, externalTrafficPolicy=policy)
+    cluster.api.put("endpointslices", endpoints("web", nodes) | {"ports": ports})
+    for name in "elm", "oak":
+        cluster.report(name, misses=["fir"], holdSeconds={"tor": 90}, unreachedSince={IPS["fir"]: int(time.time()) - lost_s})
+    said = " ".join(cluster.ask("explain", "web").out.split())
+    assert said.count("hold time of up to 90 s") == is_named, said
+
+
 @pytest.mark.parametrize(("facts", "spec", "state"), [
     ({}, {}, "degraded"), ({"avoidsDeadNodes": True, "diversionObstacle": "IPVS"}, {}, "degraded"),
     ({"avoidsDeadNodes": True}, {}, "untested"),

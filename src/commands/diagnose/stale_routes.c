@@ -99,7 +99,7 @@ static const struct problem *find(const struct plan *p, const struct view *v, in
 const struct problem *stale_routes_problem(const struct view *v, int64_t now_ns, bool counts_med,
                                            struct arena *a)
 {
-    return v->route_count > 0 ? find(v->plan, v, now_ns, counts_med, a) : NULL;
+    return v->plan->cfg != NULL ? find(v->plan, v, now_ns, counts_med, a) : NULL;
 }
 
 bool stale_routes_exist(const struct plan *p, int64_t now_ns, struct arena *a)
