@@ -315,7 +315,7 @@ def test_announced_address_keeps_its_pool(plane, speakers):
     speakers.start("oak")
     speakers.until_owned(VIP, "oak")
     plane.admin.delete("IPAddressPool", "home", NAMESPACE)
-    until_state(plane, "oak", "Invalid", "configuration error: general handler sync state error")
+    until_state(plane, "oak", "Invalid", f"configuration error: IPAddressPool home must keep {VIP} while Service default/web uses it")
     assert speakers.owners(VIP) == {"oak"}
     plane.admin.set_status(plane.admin.get("Service", "web"), {"loadBalancer": None})
     until_state(plane, "oak", "Valid")

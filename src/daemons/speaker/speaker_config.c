@@ -60,6 +60,7 @@ struct reading {
     bool is_partial;
     struct fault_list faults, warnings;
     struct fault_list skipped; /* the objects that `cfg` lacks because of `faults` */
+    char *refusal;             /* owned; why `cfg` is not applied */
 };
 
 static void reading_done(struct reading *r)
@@ -68,6 +69,7 @@ static void reading_done(struct reading *r)
     fault_list_done(&r->faults);
     fault_list_done(&r->warnings);
     fault_list_done(&r->skipped);
+    free(r->refusal);
 }
 
 /* A bad edit must not remove what already works, so only the first set may skip further objects. */
@@ -174,9 +176,15 @@ static void log_warnings(struct speaker_config *c, const struct fault_list *warn
     arena_free(old_keys);
 }
 
-/* MetalLB's text. The Service has to release its addresses first. */
-static void refuse(struct speaker *sp, const struct speaker_service *s)
+/* The Service has to release its addresses first. The log has MetalLB's text. */
+static void refuse(struct speaker *sp, struct reading *r, const struct speaker_service *s)
 {
+    const struct pool *pool = snapshot_pool_of(sp->config.cfg, announced_ips(&s->announced), 1);
+    CLEANUP(text_done) struct text ips = {0};
+
+    text_add_ips(&ips, announced_ips(&s->announced), s->announced.ip_count);
+    r->refusal = xasprintf("IPAddressPool %s must keep %s while Service %s uses it",
+                           pool != NULL ? pool->name : "", text_str(&ips), s->key);
     sp->config.is_refused = true;
     sp->config.refusals++;
     log_error("new configuration rejected", F_S("op", "setConfig"), F_S("service", s->key),
@@ -249,6 +257,7 @@ static void adopt(struct speaker *sp, struct reading *r, uint64_t hash)
     };
     speaker_report_interfaces(sp);
     speaker_config_refresh_nodes(sp);
+    findings_changed(sp, true);
     log_warnings(c, &r->warnings);
     log_info("config reloaded", F_S("controller", "ConfigReconciler"), F_S("event", "configLoaded"),
              F_U("pools", c->cfg->pool_count), F_U("nodes", c->cfg->nodes.count));
@@ -312,7 +321,7 @@ static bool apply(struct speaker *sp, struct reading *r)
     const struct speaker_service *orphan = differs ? service_without_pool(sp, r->cfg) : NULL;
 
     if (orphan != NULL) {
-        refuse(sp, orphan);
+        refuse(sp, r, orphan);
         return false;
     }
     c->is_refused = false;
@@ -350,8 +359,8 @@ bool speaker_config_rebuild(struct speaker *sp)
     has_changed = r.cfg != NULL && apply(sp, &r);
     if (r.faults.count > 0)
         error = r.faults.items[0].message;
-    else if (sp->config.is_refused)
-        error = "general handler sync state error";
+    else
+        error = r.refusal;
     sp->config.is_stale = error != NULL;
     config_state_report(sp->config_state, error);
     report_secret(sp, &r.faults);

@@ -64,6 +64,8 @@ static void a_node_that_is_replaced_in_one_turn_is_read_again(void)
     assert_false(is_answered(WEB_IP));
 }
 
+#define REFUSAL "IPAddressPool lan must keep " WEB_IP " while Service default/web uses it"
+
 static void a_deleted_pool_is_used_until_its_service_is_gone(void)
 {
     put_pool("new", "198.18.2.0/24");
@@ -71,19 +73,19 @@ static void a_deleted_pool_is_used_until_its_service_is_gone(void)
     scene_announce("api", OTHER_IP);
     assert_true(is_answered(WEB_IP));
     assert_false(is_answered(OTHER_IP));
-    assert_true(scene_reports("general handler sync state error"));
+    assert_true(scene_reports(REFUSAL));
     scene_delete(OBJ_SERVICE, "web");
     assert_true(is_answered(OTHER_IP));
-    assert_false(scene_reports("general handler sync state error"));
+    assert_false(scene_reports(REFUSAL));
 }
 
 static void a_pool_that_returns_ends_the_error(void)
 {
     scene_delete(OBJ_IP_ADDRESS_POOL, "lan");
-    assert_true(scene_reports("general handler sync state error"));
+    assert_true(scene_reports(REFUSAL));
     put_pool("lan", "198.18.1.0/24");
     speaker_run();
-    assert_false(scene_reports("general handler sync state error"));
+    assert_false(scene_reports(REFUSAL));
     assert_int_equal(events_with("nodeAssigned"), 1);
 }
 
