@@ -1,10 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
 """`steellb run` does not show a Service as announced by BGP while its node has no session."""
 import json
+import subprocess
+import urllib.request
 
 from lab.bgp import ROUTER, SPEAKER, announced, bgp_peer, bridge, cable, speaker
-from lab.folder import steellb, until
+from lab.folder import binary, steellb, until
 from lab.peers import Bird, Neighbor
+
+
+def states_in_the_web_ui(socket_path):
+    with subprocess.Popen([binary(), "web", "--no-open", "--control-socket", socket_path], stdout=subprocess.PIPE, text=True) as web:
+        try:
+            link = next(word for line in web.stdout for word in line.split() if word.startswith("http://127.0.0.1"))
+            with urllib.request.urlopen(link.rstrip("/") + "/events", timeout=30) as stream:
+                rounds = (json.loads(next(stream).removeprefix(b"data: ")) for line in stream if line == b"event: peers\n")
+                return [session["state"] for peer in next(filter(None, rounds)) for session in peer["sessions"]]
+        finally:
+            web.terminate()
 
 
 def test_explain_status_and_the_history_follow_the_session(net):
@@ -19,6 +32,7 @@ def test_explain_status_and_the_history_follow_the_session(net):
             until(lambda: history() == changes, 10, f"the history {changes}")
             done = steellb("explain", "web", "--control-socket", s.socket_path)
             assert done.returncode == ("peer router is not established" in done.stdout) == (not has_session), done.stdout
+            assert states_in_the_web_ui(s.socket_path) == ["established" if has_session else "down"]
 
         expect(False, [])
         router = Bird(net, "router", 64513, ROUTER, [Neighbor(SPEAKER, asn=64512)]).start()

@@ -12,6 +12,7 @@ from lab.folder import binary
 from lab.netns import until
 from lab.objects import node, pod, pool, service
 from lab.programs import PATIENCE, folder_or_skip
+from lab.reports import established
 
 pytestmark = pytest.mark.full
 
@@ -318,6 +319,17 @@ def test_native_mode_stops_at_a_lost_session(cluster, env, was_down):
     cluster.report("elm", sessionsDown=[{"peer": "tor", "why": "refused"}])
     said = cluster.run(*APPLY)
     assert ("oak: replacing" in said, "session with peer tor is not established on elm" in said) == (was_down, not was_down), said
+
+
+@pytest.mark.parametrize(("address", "goes_on"), [(ROUTER, True), ("192.0.2.77", False), (None, False)])
+def test_native_mode_waits_until_the_speaker_says_that_it_has_the_session(cluster, address, goes_on):
+    make_native(cluster, env=[])
+    cluster.admin.remove_all("Service")
+    cluster.mark_adopted()
+    cluster.admin.patch("Pod", "speaker-elm", {"metadata": {"labels": {REVISION: "current"}}}, NAMESPACE)
+    cluster.report("elm", established=established(bgp_peer("tor", address, 64513, 64512)) if address else {})
+    said = cluster.run(*APPLY)
+    assert ("oak: replacing" in said, "session with peer tor is unknown on elm" in said) == (goes_on, not goes_on), said
 
 
 def test_notes_for_the_native_mode(cluster):

@@ -31,7 +31,7 @@ class Page(Browser):
         """Waits in the overview until the speakers of the scene have reported everything."""
         self.until_text("8 healthy", ".totals")
         self.until_text("3 of 3 established", "[data-peer=tor-a]")
-        self.until_text("Last error", "[data-peer=tor-b] thead")
+        self.until_text("Reason", "[data-peer=tor-b] thead")
         self.until(lambda: len(self.all(".column .badge.good")) == 3, "three ready nodes")
 
     def focused(self, name):

@@ -13,10 +13,9 @@
 #include <errno.h>
 #include <string.h>
 
-/* How long sessions must last. A router may reset a new one when it replaces its BFD session, and a
- * new speaker may write its first report before it has peers. */
+/* How long sessions must last. A router may reset a new one when it replaces its BFD session. */
 #define STEADY_NS (2500 * NS_PER_MS)
-/* The wait with --force for a missing session, and for an FRR that cannot be asked. */
+/* The wait with --force for a missing session, and for one whose state cannot be read. */
 #define BLIND_NS (30 * NS_PER_SEC)
 
 /* --- the sessions of FRR --- */
@@ -213,22 +212,37 @@ static const struct peer *next_peer(const struct expected *e, const char *node, 
     return NULL;
 }
 
-/* What a speaker of SteelLB lacks, or NULL. */
-static const char *speaker_lacks(const struct expected *e, const struct adopt_pod *p)
+struct lack {
+    const char *text; /* NULL: none */
+    bool is_unknown;  /* FRR cannot be asked, or the speaker does not list its sessions */
+};
+
+/* What a speaker of SteelLB lacks. */
+static struct lack speaker_lacks(const struct expected *e, const struct adopt_pod *p)
 {
     const char *node = p->node;
     const struct peer *peer;
+    struct lack lack = {0};
 
     for (size_t at = 0; (peer = next_peer(e, node, &at)) != NULL;) {
-        const struct session_down *down =
-            node_reports_session_down(&e->in.plan->reports, node, peer->name);
+        const struct reported_session s = node_reports_session(&e->in.plan->reports, node, peer);
 
         if (!adopt_pod_has_reported(p, e->in.plan))
-            return arena_printf(e->arena, "Pod %s has not reported its BGP sessions", p->name);
-        if (down != NULL)
-            return session_down_problem(down, (struct string_list){&node, 1}, e->arena)->text;
+            return (struct lack){
+                .text =
+                    arena_printf(e->arena, "Pod %s has not reported its BGP sessions", p->name)};
+        if (s.state == SESSION_DOWN)
+            return (struct lack){
+                .text =
+                    session_down_problem(s.down, (struct string_list){&node, 1}, e->arena)->text};
+        if (s.state == SESSION_UNKNOWN)
+            lack = (struct lack){
+                arena_printf(e->arena,
+                             "the state of the BGP session with peer %s is unknown on %s: %s",
+                             peer->name, node, s.why),
+                s.is_untold && !node_reports_is_lost(&e->in.plan->reports, node)};
     }
-    return NULL;
+    return lack;
 }
 
 static bool has_route(const struct plan *plan, const char *node, const struct peer *peer)
@@ -294,7 +308,7 @@ NODISCARD static int find_down(const struct down_search *s, const struct adopt_c
     for (size_t at = 0; (peer = next_peer(e, node, &at)) != NULL;) {
         const char *neighbor = neighbor_of(peer, e->arena);
 
-        if (is_ours ? node_reports_session_down(&e->in.plan->reports, node, peer->name) == NULL
+        if (is_ours ? node_reports_session(&e->in.plan->reports, node, peer).state != SESSION_DOWN
                     : !json_is_null(json_object_get(sessions, neighbor))) {
             has_any = true;
             continue;
@@ -369,7 +383,7 @@ json_t *adopt_sessions_patch_down(const struct adopt_change *c, const json_t *da
             const struct peer *peer = &e.in.plan->cfg->peers[k];
 
             if (is_peer_of(e.in.plan->cfg, peer, p->node) &&
-                node_reports_session_down(&e.in.plan->reports, p->node, peer->name) == NULL)
+                !node_reports_session(&e.in.plan->reports, p->node, peer).is_absent)
                 is_changed |= json_object_del(down, neighbor_of(peer, e.arena)) == 0;
         }
     }
@@ -377,11 +391,6 @@ json_t *adopt_sessions_patch_down(const struct adopt_change *c, const json_t *da
 }
 
 /* --- the check --- */
-
-struct lack {
-    const char *text; /* NULL: none */
-    bool is_unknown;  /* FRR cannot be asked */
-};
 
 static struct lack lack_of(const struct adopt_change *c, const struct expected *e,
                            const struct frr_source *f, const struct adopt_pod *p)
@@ -392,7 +401,7 @@ static struct lack lack_of(const struct adopt_change *c, const struct expected *
     if (e->in.plan->cfg == NULL)
         return (struct lack){.text = "the configuration has faults, which `steellb check` names"};
     if (c->image != NULL)
-        return (struct lack){.text = speaker_lacks(e, p)};
+        return speaker_lacks(e, p);
     sessions = frr_sessions(c, f, p->node, NULL);
     lack = (struct lack){frr_lacks(e, p->node, sessions), sessions == NULL};
     json_decref(sessions);
@@ -417,11 +426,14 @@ int adopt_sessions_check(const struct adopt_change *c, struct adopt_sessions *s,
         r = frr_source_read(&f, c, speakers, err);
     if (r < 0)
         return r;
-    for (size_t i = 0; lack.text == NULL && i < speakers->count; i++) {
+    for (size_t i = 0; (lack.text == NULL || lack.is_unknown) && i < speakers->count; i++) {
         const struct adopt_pod *p = &speakers->items[i];
+        struct lack own = {0};
 
         if (p->is_current && (s->node == NULL || str_eq(p->node, s->node)))
-            lack = lack_of(c, &e, &f, p);
+            own = lack_of(c, &e, &f, p);
+        if (own.text != NULL && (lack.text == NULL || !own.is_unknown))
+            lack = own;
     }
     if (lack.text != NULL && waited >= BLIND_NS && (c->is_forced || lack.is_unknown)) {
         adopt_say("%s; continuing after %s", lack.text, duration_format(BLIND_NS).s);
@@ -448,9 +460,10 @@ int adopt_sessions_find_lacking(const struct adopt_pod **ret, const struct adopt
     *ret = NULL;
     for (size_t i = 0; r == 0 && *ret == NULL && i < speakers->count; i++) {
         const struct adopt_pod *p = &speakers->items[i];
+        const struct lack lack = speaker_lacks(&e, p);
 
-        if (adopt_pod_is_due(p, c) && adopt_pod_has_reported(p, e.in.plan) &&
-            speaker_lacks(&e, p) != NULL)
+        if (adopt_pod_is_due(p, c) && adopt_pod_has_reported(p, e.in.plan) && lack.text != NULL &&
+            !lack.is_unknown)
             *ret = p;
     }
     return r;
@@ -481,7 +494,7 @@ static bool announces(const struct route_search *s, const struct plan *plan, con
     if (p == NULL || p->trouble != NULL)
         return false;
     if (adopt_pod_has_reported(p, plan))
-        return node_reports_session_down(&plan->reports, node, peer->name) == NULL;
+        return !node_reports_session(&plan->reports, node, peer).is_absent;
     if (json_object_get(s->asked, node) == NULL) {
         bool is_sampled = !s->change->has_frr;
         json_t *found = s->change->has_frr ? frr_sessions(s->change, s->frr, node, &is_sampled)

@@ -480,7 +480,7 @@ static json_t *bgp_json(const struct view *v, struct arena *a)
         if (node_asn_of(v, r) != 0)
             json_object_set_new(o, "localASN", json_integer(node_asn_of(v, r)));
         report_json_put(o, "prefix", prefix_format(r->prefix).s);
-        if (node_reports_session_down(&v->plan->reports, v->nodes[r->node], r->peer->name) != NULL)
+        if (plan_route_session(v, r).state == SESSION_DOWN)
             json_object_set_new_nocheck(o, "sessionDown", json_true());
         report_json_route(o, r, a);
         json_array_append_new(array, o);

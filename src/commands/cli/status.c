@@ -141,7 +141,10 @@ static void add_row(struct table *table, const struct node_status *n, bool has_i
     table_add(table, "%zu", n->addresses.count);
     if (!has_bgp)
         return;
-    table_add(table, "%zu", n->bgp_sessions);
+    if (n->are_sessions_untold)
+        table_add(table, "?");
+    else
+        table_add(table, "%zu", n->bgp_sessions);
     table_add(table, "%zu", n->bgp_services);
 }
 

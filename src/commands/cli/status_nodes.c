@@ -204,7 +204,21 @@ bool status_session_is_down(const json_t *peer)
            !json_is_true(json_object_get(peer, "lent"));
 }
 
-static struct node_reports reports_of(const json_t *status, struct arena *a)
+/* The files may differ from those that the process has applied. */
+static void add_established(struct named_numbers *all, const struct snapshot *cfg,
+                            const json_t *session)
+{
+    const struct peer *peer =
+        cfg != NULL ? snapshot_peer_find(cfg, json_member_text(session, "name")) : NULL;
+
+    if (peer != NULL && str_eq(json_member_text(session, "state"), "Established") &&
+        (peer->address.family == IP_NONE ||
+         str_eq(json_member_text(session, "address"), ip_format(peer->address).s)))
+        all->items[all->count++] = (struct named_number){peer->name, speaker_report_peer_id(peer)};
+}
+
+static struct node_reports reports_of(const json_t *status, const struct snapshot *cfg,
+                                      struct arena *a)
 {
     const json_t *peers = json_object_get(json_object_get(status, "bgp"), "peers"), *peer;
     struct session_down *down = arena_calloc(a, json_array_size(peers), sizeof(*down));
@@ -212,8 +226,11 @@ static struct node_reports reports_of(const json_t *status, struct arena *a)
                               .report.sessions_down = down};
     size_t i;
 
+    own.report.established.items =
+        arena_calloc(a, json_array_size(peers), sizeof(struct named_number));
     json_array_foreach(peers, i, peer)
     {
+        add_established(&own.report.established, cfg, peer);
         if (status_session_is_down(peer))
             down[own.report.session_down_count++] =
                 (struct session_down){arena_strdup(a, json_member_text(peer, "name")),
@@ -248,7 +265,7 @@ static void take_reports(struct plan *p, const json_t *status)
         if (i >= 0)
             all[i] = announcers_of(entry, p->arena);
     }
-    p->reports = reports_of(status, p->arena);
+    p->reports = reports_of(status, p->cfg, p->arena);
     p->reports.of_run = services != NULL ? all : NULL;
 }
 

@@ -40,31 +40,23 @@ bool observed_is_as_planned(const struct plan *p, size_t service, struct arena *
 
 /* --- sessions --- */
 
-/* With an invalid configuration, the peer is not known, and may carry any family. */
-static bool carries(const struct plan *p, const char *peer, enum ip_family family)
+/* MetalLB's speakers report no sessions, so their routes count. With an invalid configuration, the
+ * peer is not known, and may carry any family. */
+static bool reaches(const struct plan *p, const char *node, const char *name, struct held_ips ips)
 {
-    for (size_t i = 0; p->cfg != NULL && i < p->cfg->peer_count; i++) {
-        if (str_eq(p->cfg->peers[i].name, peer))
-            return peer_carries(&p->cfg->peers[i], family);
-    }
-    return true;
-}
-
-/* A speaker reports only what fails. MetalLB's reports nothing, so its routes count. */
-static bool reaches(const struct plan *p, const char *node, const char *peer, struct held_ips ips)
-{
+    const struct peer unknown = {.name = name, .interface = "", .vrf = ""};
+    const struct peer *known = p->cfg != NULL ? snapshot_peer_find(p->cfg, name) : NULL;
+    const struct peer *peer = known != NULL ? known : &unknown;
     const struct speaker_report *r = node_reports_of(&p->reports, node);
 
-    if (r == NULL || r->session_down_count + r->refuse_v4.count + r->refuse_v6.count == 0)
-        return true;
-    if (node_reports_session_down(&p->reports, node, peer) != NULL)
-        return false;
+    if (r == NULL || r->refuse_v4.count + r->refuse_v6.count == 0 || ips.count == 0)
+        return !node_reports_session(&p->reports, node, peer).is_absent;
     for (const struct ip *ip = ips.items; ip < ips.items + ips.count; ip++) {
-        if (carries(p, peer, ip->family) &&
-            !string_list_has(ip->family == IP_V4 ? &r->refuse_v4 : &r->refuse_v6, peer))
+        if ((known == NULL || peer_carries(known, ip->family)) &&
+            node_reports_may_send(&p->reports, node, peer, ip->family))
             return true;
     }
-    return ips.count == 0;
+    return false;
 }
 
 /* --- in a cluster --- */

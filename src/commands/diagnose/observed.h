@@ -21,8 +21,8 @@ bool observed_is_as_planned(const struct plan *p, size_t service, struct arena *
 /* "192.0.2.1, 2001:db8::1", or NULL if the Service holds no IP. */
 const char *observed_ips_text(const struct plan *p, size_t service, struct arena *a);
 
-/* The nodes that announce the Service, sorted. A node announces by BGP only while a session with
- * one of the Service's peers is not known to be down. Speakers do not report which part of a
+/* The nodes that announce the Service, sorted. A node announces by BGP unless it says that it has
+ * no session with any of the Service's peers. Speakers do not report which part of a
  * Service they have by Layer 2, so the election says that. */
 struct announcers observed_announcers(const struct plan *p, size_t service, struct arena *a);
 

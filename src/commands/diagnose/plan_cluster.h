@@ -25,6 +25,7 @@ struct node_status {
     struct string_list peers;     /* BGPPeers to which it announces, sorted */
     size_t bgp_services;          /* number of Services announced to them */
     size_t bgp_sessions;          /* established, with or without routes */
+    bool are_sessions_untold;     /* so `bgp_sessions` is only the number of `peers` */
 };
 
 struct service_summary {

@@ -269,22 +269,17 @@ static void find_new_settings(struct check *c)
     }
 }
 
-static bool is_refused(const struct check *c, const char *node, const char *peer, struct ip ip)
-{
-    const struct speaker_report *r = node_reports_of(&c->reports, node);
-
-    return node_reports_session_down(&c->reports, node, peer) != NULL ||
-           (r != NULL && string_list_has(ip.family == IP_V4 ? &r->refuse_v4 : &r->refuse_v6, peer));
-}
-
 /* Whether the route of the new plan goes over a session that exists now, with the same settings. */
 static bool has_same_session(const struct check *c, const struct bgp_route *r)
 {
     const struct snapshot *old = c->old->cfg, *new = c->new->cfg;
     const struct peer *peer = snapshot_peer_find(old, r->peer->name);
     const int node = snapshot_node_index(old, new->nodes.items[r->node]);
+    const struct reported_session now =
+        node_reports_session(&c->reports, new->nodes.items[r->node], r->peer);
 
     return peer != NULL && node >= 0 && bitset_has(&peer->nodes, (size_t)node) &&
+           (now.state == SESSION_ESTABLISHED || now.is_untold) &&
            map_find_str(&c->new_settings, peer->name) == NULL &&
            str_eq(peer->password, r->peer->password) &&
            snapshot_node_asn(old, (size_t)node).asn == snapshot_node_asn(new, r->node).asn;
@@ -302,7 +297,7 @@ static bool has_working_route(const struct check *c, const struct plan *p, size_
 
         if (!prefix_contains(r->prefix, ip))
             continue;
-        if (!is_refused(c, p->cfg->nodes.items[r->node], r->peer->name, ip) &&
+        if (node_reports_may_send(&c->reports, p->cfg->nodes.items[r->node], r->peer, ip.family) &&
             (p == c->old || has_same_session(c, r)))
             return true;
         *ret_peer = r->peer->name;

@@ -12,6 +12,8 @@ import { store } from "./store.js";
 /** In the order in which sessions are listed. */
 const TONES = /** @type {const} */ ({ down: "bad", unknown: "unsure", established: "good", planned: "plain" });
 const ORDER = Object.keys(TONES);
+/** What follows the number of routes. */
+const REMARKS = { down: " not sent", unknown: " unconfirmed", established: "", planned: "" };
 
 const sessionsOf = (/** @type {Peer} */ peer) => peer.sessions.filter(({ node }) => [node, ""].includes(parameter("node")));
 const having = (/** @type {Peer} */ peer, /** @type {string} */ state) => peer.sessions.filter((each) => each.state === state).length;
@@ -37,9 +39,9 @@ function card(peer, limit) {
   return h("div.card.peer", { key: peer.name, "data-peer": peer.name },
     h("div.title", null, h("b", null, peer.name), summary(peer)),
     h("p.facts", null, [peer.where, peer.systems, peer.bfd && `BFD ${peer.bfd}`].filter(Boolean).join(" · ")),
-    sessions.length > 0 && table(["Node", "State", "Routes", ...(hasValues ? ["Session"] : []), ...(hasErrors ? ["Last error"] : [])],
+    sessions.length > 0 && table(["Node", "State", "Routes", ...(hasValues ? ["Session"] : []), ...(hasErrors ? ["Reason"] : [])],
       sessions.map(({ node, state, routes, error, values }) => {
-        const amount = number(routes) + (state === "down" && routes > 0 ? " not sent" : "");
+        const amount = number(routes) + (routes > 0 ? REMARKS[state] : "");
         const optional = [...(hasValues ? [values ?? ""] : []), ...(hasErrors ? [error] : [])];
         return { key: node, cells: [node, badge(TONES[state], state), amount, ...optional] };
       })),

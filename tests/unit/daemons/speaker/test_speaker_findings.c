@@ -168,6 +168,7 @@ static void reports_a_slow_peer(void)
         if (str_eq(json_member_text(condition, "type"), SPEAKER_REPORT_CONDITION))
             assert_true(speaker_report_decode(&r, json_member_text(condition, "message"), a));
     }
+    assert_true(r.lists_established && named_number_of(&r.established, "tor") != 0);
     assert_true(string_list_has(&r.slow_peers, "tor"));
     assert_int_equal(r.suit_short_hold.count, 0);
     assert_int_equal(r.slowest_peer_s, UINT32_MAX);
