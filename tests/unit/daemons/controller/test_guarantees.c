@@ -167,8 +167,9 @@ static void a_replaced_manifest_leaves_no_address_behind(void **state)
 
     world_pool(w, "home", FOUR);
     put(w, "a", "{}", "{}");
+    put(w, "c", "{}", ASKS("192.0.2.3"));
     w->replaces = true;
-    put(w, "a", "{}", ASKS("203.0.113.1"));
+    put(w, "a", "{}", ASKS("192.0.2.3"));
     put(w, "b", "{}", "{}");
     check_ips("a", "");
     check_ips("b", "192.0.2.0");

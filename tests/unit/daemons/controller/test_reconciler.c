@@ -243,6 +243,8 @@ static void by_type(struct world *w)
 
 static void by_request(struct world *w)
 {
+    world_pool_with(w, "other", "\"192.0.2.77/32\"",
+                    "\"steellb.io/reserve\":\"192.0.2.77=default/a\"");
     world_service(w, "a", "{\"loadBalancerIP\":\"192.0.2.77\"}");
 }
 
