@@ -379,16 +379,6 @@ static void collect_announcers(struct builder *b)
         add_node(b, b->seen->bgp.items[i]);
 }
 
-/* Returns 0 if the slice lacks the port. */
-static uint16_t target_of(const struct endpoint_slice *slice, const struct service_port *port)
-{
-    for (size_t i = 0; i < slice->port_count; i++) {
-        if (str_eq(slice->ports[i].name, port->name))
-            return slice->ports[i].port;
-    }
-    return 0;
-}
-
 static const char *why_unready(const struct builder *b, const struct endpoint *e)
 {
     const struct plan *p = b->view.plan;
@@ -405,7 +395,7 @@ static void add_endpoint(struct builder *b, const struct endpoint_slice *slice,
                          const struct endpoint *e, const struct service_port *port)
 {
     const struct evidence *known = &b->steps->evidence;
-    struct member m = {.node = e->node, .port = target_of(slice, port)};
+    struct member m = {.node = e->node, .port = slice_find_port(slice, port)};
     CLEANUP(text_done) struct text detail = {0};
 
     if (!endpoint_ip(&m.ip, e) ||

@@ -5,7 +5,6 @@
 #include <string.h>
 
 /* The API server allows it only on a load balancer. */
-#define SOURCE_RANGES "service.beta.kubernetes.io/load-balancer-source-ranges"
 #define POD_SECURITY "pod-security.kubernetes.io/"
 
 enum { COLUMNS = 100 };
@@ -132,15 +131,17 @@ static void add_class_changes(struct move *m)
                       str_empty(m->lb_class) ? NULL : m->lb_class, "allocateLoadBalancerNodePorts",
                       json_is_false(allocates) ? json_false() : NULL, "loadBalancerSourceRanges",
                       json_at(s->json, "spec.loadBalancerSourceRanges"));
-        add_patch(m, PHASE_TAKE_OVER, s,
-                  move_keep(m, json_pack("{s:{s:{s:n}}, s:{s:s, s:n, s:n}}", "metadata",
-                                         "annotations", SOURCE_RANGES, "spec", "type", "NodePort",
-                                         "loadBalancerClass", "loadBalancerSourceRanges")));
         add_patch(
             m, PHASE_TAKE_OVER, s,
-            move_keep(m, json_pack("{s:{s:{s:s*}}, s:o}", "metadata", "annotations", SOURCE_RANGES,
-                                   label_find(&s->object->meta.annotations, SOURCE_RANGES), "spec",
-                                   spec)));
+            move_keep(m, json_pack("{s:{s:{s:n}}, s:{s:s, s:n, s:n}}", "metadata", "annotations",
+                                   ANNOTATION_SOURCE_RANGES, "spec", "type", "NodePort",
+                                   "loadBalancerClass", "loadBalancerSourceRanges")));
+        add_patch(m, PHASE_TAKE_OVER, s,
+                  move_keep(m, json_pack("{s:{s:{s:s*}}, s:o}", "metadata", "annotations",
+                                         ANNOTATION_SOURCE_RANGES,
+                                         label_find(&s->object->meta.annotations,
+                                                    ANNOTATION_SOURCE_RANGES),
+                                         "spec", spec)));
     }
 }
 

@@ -11,6 +11,8 @@
 
 /* --- on a Service --- */
 
+/* Kubernetes defines it, see model/source_ranges.h. */
+#define ANNOTATION_SOURCE_RANGES "service.beta.kubernetes.io/load-balancer-source-ranges"
 #define ANNOTATION_ADDRESSES "steellb.io/addresses" /* how many, see model/service_parts.h */
 #define ANNOTATION_HOME "steellb.io/home"     /* the controller writes it, see decide/placement.h */
 #define ANNOTATION_PINNED "steellb.io/pinned" /* the Service is a pin, see manifest/manifest.h */

@@ -116,6 +116,9 @@ static void finish_service(struct reader *r, const struct value *doc, struct obj
     names->items = reader_alloc(r, read_ports(r, ports, "targetPort", VALUE_TEXT, NULL),
                                 sizeof(*names->items));
     names->count = read_ports(r, ports, "targetPort", VALUE_TEXT, names->items);
+    o->service.has_node_ports = read_ports(r, ports, "nodePort", VALUE_INTEGER, NULL) > 0;
+    o->service.has_distribution =
+        !str_empty(value_get_chars(value_get(doc, "spec"), "trafficDistribution"));
 }
 
 const struct schema schema_service = {.table = TABLE(service_doc), .finish = finish_service};
@@ -162,8 +165,9 @@ static void finish_slice(struct reader *r, const struct value *doc, struct objec
     const char *service = label_find(&o->meta.labels, LABEL_SERVICE_NAME);
 
     (void)r;
-    (void)doc;
     o->slice.service = service != NULL ? service : "";
+    VALUE_EACH (value_get(doc, "endpoints"), e)
+        o->slice.has_hints |= value_is(value_get(e, "hints"), VALUE_MAPPING);
 }
 
 const struct schema schema_endpoint_slice = {.table = TABLE(slice_doc), .finish = finish_slice};

@@ -183,13 +183,15 @@ bool service_has_affinity(const struct service *s)
     return str_eq(s->session_affinity, "ClientIP");
 }
 
-bool service_restricts_sources(const struct service *s, enum ip_family family)
+uint16_t slice_find_port(const struct endpoint_slice *slice, const struct service_port *port)
 {
-    for (size_t i = 0; i < s->source_ranges.count; i++) {
-        if ((strchr(s->source_ranges.items[i], ':') != NULL) == (family == IP_V6))
-            return true;
+    for (size_t i = 0; i < slice->port_count; i++) {
+        const struct service_port *listed = &slice->ports[i];
+
+        if (str_eq(listed->name, port->name) && str_eq(listed->protocol, port->protocol))
+            return listed->port;
     }
-    return false;
+    return 0;
 }
 
 bool service_asks_for_balance(const struct meta *service)

@@ -9,8 +9,8 @@
 #include "model/endpoint.h"
 #include "model/node_drain.h"
 #include "model/selector.h"
+#include "model/source_ranges.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 /* Only the nodes of the best grade are listed. */
@@ -56,25 +56,6 @@ static bool has_service_port(const struct endpoint_slice *slice, const struct se
     return false;
 }
 
-static bool admits(const struct service *s, struct ip source)
-{
-    bool is_restricted = false;
-
-    for (size_t i = 0; i < s->source_ranges.count; i++) {
-        char text[64];
-        struct prefix range;
-
-        /* The API server allows blanks around a range. */
-        if (sscanf(s->source_ranges.items[i], "%63s", text) != 1 || !prefix_parse(&range, text) ||
-            range.addr.family != source.family)
-            continue;
-        if (prefix_contains(range, source))
-            return true;
-        is_restricted = true;
-    }
-    return !is_restricted;
-}
-
 enum host_pod { HOST_POD_NONE, HOST_POD_SERVED, HOST_POD_BLOCKED };
 
 /* The kubelet probes such a Pod at the node's IP. If that is listed, kube-proxy treats the probe as
@@ -99,7 +80,7 @@ static enum host_pod host_pod_on(const struct ipam *m, const struct object *serv
                 !ips_have(own, own_count, ip))
                 continue;
             if ((!endpoint_is_ready(e) && !endpoint_is_terminating(e)) ||
-                !admits(&service->service, ip))
+                !source_ranges_admit(service->service.source_ranges, ip))
                 return HOST_POD_BLOCKED;
             found = HOST_POD_SERVED;
         }
