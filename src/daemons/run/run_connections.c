@@ -6,8 +6,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "model/source_ranges.h"
 #include "net/loop.h"
-#include "plan/plan.h"
+#include "plan/plan_forward.h"
 #include "run/run_int.h"
 #include "tables/dnat_table.h"
 
@@ -30,16 +31,18 @@ struct collector {
 
 static uint8_t protocol_of(const struct service_port *p)
 {
-    return str_eq(p->protocol, "UDP") ? IPPROTO_UDP : str_eq(p->protocol, "TCP") ? IPPROTO_TCP : 0;
+    return str_eq(p->protocol, "UDP")   ? IPPROTO_UDP
+           : str_eq(p->protocol, "TCP") ? IPPROTO_TCP
+                                        : IPPROTO_SCTP;
 }
 
-static bool is_ready(const struct collector *c, const struct object *service,
-                     const struct endpoint *e)
+static bool is_usable(const struct collector *c, const struct object *service,
+                      const struct endpoint *e)
 {
     int index = snapshot_node_index(c->plan->cfg, e->node);
     const struct decide_node *node = index >= 0 ? &c->plan->world.nodes[index] : NULL;
 
-    if (!endpoint_counts(e) || (c->mode == FORWARD_LOCAL && !str_eq(e->node, c->node)))
+    if (c->mode == FORWARD_LOCAL && !str_eq(e->node, c->node))
         return false;
     if (node == NULL)
         return true;
@@ -80,45 +83,93 @@ static void fit_to_host(const struct collector *c, struct dnat_endpoint *all, si
         all[i].is_remote = true;
 }
 
+/* As with kube-proxy, terminating endpoints get new connections only if there is no other. */
+static size_t prefer_ready(struct dnat_endpoint *all, size_t count)
+{
+    size_t ready = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (all[i].is_ready)
+            all[ready++] = all[i];
+    }
+    return ready > 0 ? ready : count;
+}
+
 static void add_endpoints(const struct collector *c, const struct decide_service *s,
                           const struct service_port *port, struct dnat_rule *f)
 {
     struct dnat_endpoint *to = arena_calloc(c->arena, endpoint_count(s->slices), sizeof(*to));
 
     f->endpoints = to;
+    f->is_closed = true;
     for (size_t i = 0; i < s->slices.count; i++) {
         const struct endpoint_slice *slice = &s->slices.items[i]->slice;
+        const uint16_t target = plan_forward_port(slice, port);
 
-        for (size_t k = 0; k < slice->endpoint_count; k++) {
+        for (size_t k = 0; target != 0 && k < slice->endpoint_count; k++) {
             const struct endpoint *e = &slice->endpoints[k];
             struct ip ip;
 
-            if (!is_ready(c, s->service, e) || !endpoint_ip(&ip, e) || ip.family != f->ip.family)
+            if (!endpoint_counts(e) || !endpoint_ip(&ip, e) || ip.family != f->ip.family)
                 continue;
-            to[f->count++] =
-                (struct dnat_endpoint){.ip = ip,
-                                       .port = port->target != 0 ? port->target : port->port,
-                                       .is_remote = !str_eq(e->node, c->node)};
+            f->is_closed = false;
+            if (is_usable(c, s->service, e))
+                to[f->count++] = (struct dnat_endpoint){.ip = ip,
+                                                        .port = target,
+                                                        .is_remote = !str_eq(e->node, c->node),
+                                                        .is_ready = endpoint_is_ready(e)};
         }
     }
     f->count = run_servers_select(c->run->servers, s->service, to, f->count);
     fit_to_host(c, to, &f->count);
+    f->count = prefer_ready(to, f->count);
+}
+
+static int compare_prefixes(const void *a, const void *b)
+{
+    return prefix_cmp(*(const struct prefix *)a, *(const struct prefix *)b);
+}
+
+/* One invalid range admits nobody, in either family. */
+static const struct dnat_clients *clients_of(struct string_list ranges, enum ip_family family,
+                                             struct arena *a)
+{
+    struct prefix *all;
+    size_t count = 0, kept = 0;
+
+    if (source_ranges_find_invalid(ranges) != NULL)
+        return arena_calloc(a, 1, sizeof(struct dnat_clients));
+    if (!source_ranges_restrict(ranges, family))
+        return NULL;
+    all = arena_calloc(a, ranges.count, sizeof(*all));
+    for (size_t i = 0; i < ranges.count; i++)
+        count +=
+            source_range_parse(&all[count], ranges.items[i]) && all[count].addr.family == family;
+    qsort(all, count, sizeof(*all), compare_prefixes);
+    for (size_t i = 0; i < count; i++) {
+        if (kept == 0 || !prefix_overlaps(all[kept - 1], all[i]))
+            all[kept++] = all[i];
+    }
+    return arena_memdup(a, &(struct dnat_clients){all, kept}, sizeof(struct dnat_clients));
 }
 
 static void add_service(struct collector *c, const struct decide_service *s)
 {
     const struct service *service = &s->service->service;
+    const struct string_list ranges = source_ranges_declared(s->service, c->arena);
 
     for (size_t i = 0; i < s->addr_count; i++) {
+        const struct dnat_clients *clients = clients_of(ranges, s->addrs[i].family, c->arena);
+
         for (size_t k = 0; k < service->port_count; k++) {
             struct dnat_rule f = {.ip = s->addrs[i],
                                   .port = service->ports[k].port,
-                                  .protocol = protocol_of(&service->ports[k])};
+                                  .protocol = protocol_of(&service->ports[k]),
+                                  .clients = clients};
 
-            if (f.protocol == 0)
-                continue; /* SCTP */
-            add_endpoints(c, s, &service->ports[k], &f);
-            if (f.count > 0)
+            if (f.protocol != IPPROTO_SCTP)
+                add_endpoints(c, s, &service->ports[k], &f);
+            if (f.count > 0 || f.is_closed || clients != NULL)
                 c->all[c->count++] = f;
         }
     }

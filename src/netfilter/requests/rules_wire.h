@@ -112,15 +112,24 @@ struct dnat_endpoint {
     uint16_t port;
     bool is_remote; /* on another node: it must answer through this one, so the client's address is
                        replaced by ours */
+    bool is_ready;  /* not only serving; for the choice of endpoints, and not sent */
+};
+
+/* The only clients that may connect. The ranges have the rule's family, and do not overlap. */
+struct dnat_clients {
+    const struct prefix *ranges;
+    size_t count; /* 0: nobody */
 };
 
 /* Endpoints of the other family than the address are ignored. */
 struct dnat_rule {
     struct ip ip;
     uint16_t port;
-    uint8_t protocol; /* IPPROTO_TCP or _UDP */
+    uint8_t protocol; /* IPPROTO_TCP or _UDP, or _SCTP without endpoints */
     const struct dnat_endpoint *endpoints;
-    size_t count; /* several: chosen by client address; 0: as if there were no rule */
+    size_t count; /* several: chosen by client address; 0: nothing is translated */
+    const struct dnat_clients *clients; /* NULL: anybody; consecutive rules can share them */
+    bool is_closed; /* untranslated packets must not reach the host's own listeners */
 };
 
 /* The addresses of the node to which packets are relayed. IP_NONE: none of that family. */

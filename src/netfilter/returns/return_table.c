@@ -58,28 +58,6 @@ static const char *set_of(const struct return_table *t, size_t place)
     return t->ways[place].is_gateway ? gateways[place] : "addresses";
 }
 
-/* Increments the address; false on overflow. */
-static bool step(uint8_t bytes[16], size_t len)
-{
-    while (len > 0 && ++bytes[len - 1] == 0)
-        len--;
-    return len > 0;
-}
-
-/* An interval is two elements: its first address, and the one after its last with an end flag. */
-static void put_prefix(struct nft_batch *b, const char *set, struct prefix p)
-{
-    uint8_t first[16], end[16];
-    const size_t len = netlink_write_ip(first, prefix_first(p));
-    const struct nft_element interval[] = {
-        {.key = first, .key_len = len, .timeout_ms = RELAY_LEASE_MS},
-        {.key = end, .key_len = len, .flags = NFT_SET_ELEM_INTERVAL_END},
-    };
-
-    (void)netlink_write_ip(end, prefix_last(p)); /* same length */
-    nft_add_elements(b, set, interval, step(end, len) ? 2 : 1);
-}
-
 static void put_empty_set(struct nft_batch *b, const struct nft_set *set, enum ip_family family)
 {
     nft_add_set(b, set, family);
@@ -106,7 +84,7 @@ static void put_sets(struct nft_batch *b, const void *arg)
         has_shared_set |= !way->is_gateway;
         put_empty_set(b, &set, t->family);
         for (size_t k = 0; k < way->address_count; k++)
-            put_prefix(b, set.name, way->addresses[k]);
+            nft_add_prefix(b, set.name, way->addresses[k], RELAY_LEASE_MS);
     }
 }
 

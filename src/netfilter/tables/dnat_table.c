@@ -20,6 +20,15 @@
  *
  * The hash is that of the owner. Its chains come before those of kube-proxy, which does not know
  * these addresses.
+ *
+ * A port that only some clients may use has this rule before its others:
+ *
+ *     ip daddr 192.0.2.10 tcp dport 6443 ip saddr != @clients_0 drop
+ *
+ * The filter chains `admit_arriving` and `admit_local` have it too. They also see what NAT chains
+ * do not: the later packets of a UDP flow, and untracked ones. The copy in the NAT chains covers
+ * the moment in which a packet passes the filter of one table and the NAT of its replacement.
+ * The filter chain `closed` keeps ports without endpoints from the host's own listeners.
  */
 #include "tables/dnat_table.h"
 
@@ -39,13 +48,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { BEFORE_PROXY = -10 }; /* added to the usual priority */
+enum { BEFORE_PROXY = -10, BEFORE_NAT = -20 }; /* added to the usual priority */
 
 /* A range of consecutive ports that share their rules, because the same endpoints serve them under
  * the same numbers. Rules for each of thousands of ports would take seconds to write. */
 struct port_range {
     const struct dnat_rule *first;
     uint16_t last;
+    size_t set; /* the index of the first range in a row of those with the same clients */
 };
 
 struct content {
@@ -78,6 +88,8 @@ static void if_to_range(struct nft_batch *b, const struct port_range *range)
 {
     const struct dnat_rule *f = range->first;
 
+    nft_if_family(b, f->ip.family);
+    nft_if_to(b, f->ip);
     if (range->last == f->port) {
         nft_if_to_port(b, f->protocol, f->port);
         return;
@@ -98,20 +110,94 @@ static void put_dnat(struct nft_batch *b, const struct dnat_endpoint *to, bool s
     nft_dnat(b, to->ip.family, NFT_KEY, sets_port ? NFT_RESULT : 0);
 }
 
-/* --- chains --- */
+/* --- clients --- */
+
+static struct nft_name set_name(size_t index)
+{
+    struct nft_name name;
+
+    (void)snprintf(name.s, sizeof(name.s), "clients_%zu", index);
+    return name;
+}
+
+static void put_sets(struct nft_batch *b, const struct content *c)
+{
+    for (size_t i = 0; i < c->count; i++) {
+        const struct dnat_rule *f = c->all[i].first;
+        struct nft_name name;
+
+        if (f->clients == NULL || c->all[i].set != i)
+            continue;
+        name = set_name(i);
+        nft_add_set(b, &(struct nft_set){.name = name.s, .key = "a", .flags = NFT_SET_INTERVAL},
+                    f->ip.family);
+        for (size_t k = 0; k < f->clients->count; k++)
+            nft_add_prefix(b, name.s, f->clients->ranges[k], 0);
+    }
+}
+
+static void put_exclusion(struct nft_batch *b, const struct port_range *range)
+{
+    if (range->first->clients == NULL)
+        return;
+    if_to_range(b, range);
+    nft_load_source(b, NFT_KEY, range->first->ip.family);
+    nft_if_not_in(b, set_name(range->set).s);
+    nft_verdict(b, NF_DROP);
+}
+
+static void put_closure(struct nft_batch *b, const struct port_range *range)
+{
+    if (!range->first->is_closed)
+        return;
+    if_to_range(b, range);
+    nft_if_ct_bits(b, NFT_CT_STATE, NF_CT_STATE_BIT(IP_CT_ESTABLISHED), 0);
+    nft_verdict(b, NF_DROP);
+}
+
+/* An open TCP connection outlives a change of the ranges. A UDP flow would never end. */
+static void put_filter(struct nft_batch *b, const struct content *c, const char *name,
+                       uint32_t hook,
+                       void (*put)(struct nft_batch *b, const struct port_range *range))
+{
+    nft_add_base_chain(b, name, "filter", hook, NF_IP_PRI_NAT_DST + BEFORE_NAT);
+    nft_if_protocol(b, IPPROTO_TCP);
+    nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_BIT(IP_CT_ESTABLISHED));
+    nft_verdict(b, NF_ACCEPT);
+    for (size_t i = 0; i < c->count; i++)
+        put(b, &c->all[i]);
+}
+
+static void put_filters(struct nft_batch *b, const struct content *c)
+{
+    bool restricts = false, closes = false;
+
+    for (size_t i = 0; i < c->count; i++) {
+        restricts |= c->all[i].first->clients != NULL;
+        closes |= c->all[i].first->is_closed;
+    }
+    if (restricts) {
+        put_sets(b, c);
+        put_filter(b, c, "admit_arriving", NF_INET_PRE_ROUTING, put_exclusion);
+        put_filter(b, c, "admit_local", NF_INET_LOCAL_OUT, put_exclusion);
+    }
+    if (closes)
+        put_filter(b, c, "closed", NF_INET_LOCAL_IN, put_closure);
+}
+
+/* --- NAT --- */
 
 static void put_destinations(struct nft_batch *b, const struct port_range *range)
 {
     const struct dnat_rule *f = range->first;
     uint32_t left = 0;
 
+    put_exclusion(b, range);
     for (size_t i = 0; i < f->count; i++)
         left += fits(f, i) ? 1 : 0;
     for (size_t i = 0; i < f->count; i++) {
         if (!fits(f, i))
             continue;
-        nft_if_family(b, f->ip.family);
-        nft_if_to(b, f->ip);
         if_to_range(b, range);
         if (left > 1)
             if_share(b, f->ip.family, left);
@@ -140,6 +226,7 @@ static void fill(struct nft_batch *b, const void *arg)
 {
     const struct content *c = arg;
 
+    put_filters(b, c);
     nft_add_base_chain(b, "arriving", "nat", NF_INET_PRE_ROUTING, NF_IP_PRI_NAT_DST + BEFORE_PROXY);
     for (size_t i = 0; i < c->count; i++)
         put_destinations(b, &c->all[i]);
@@ -169,7 +256,7 @@ static bool extends(const struct port_range *range, const struct dnat_rule *next
     const struct dnat_rule *f = range->first;
 
     if (!ip_eq(f->ip, next->ip) || f->protocol != next->protocol || next->port != range->last + 1 ||
-        f->count != next->count)
+        f->count != next->count || f->clients != next->clients || f->is_closed != next->is_closed)
         return false;
     for (size_t i = 0; i < f->count; i++) {
         const struct dnat_endpoint *x = &f->endpoints[i], *y = &next->endpoints[i];
@@ -187,7 +274,7 @@ static size_t find_ranges(struct port_range *ret, const struct dnat_rule *all, s
     size_t n = 0;
 
     for (size_t i = 0; i < count; i++)
-        ret[i] = (struct port_range){&all[i], all[i].port};
+        ret[i] = (struct port_range){.first = &all[i], .last = all[i].port};
     qsort(ret, count, sizeof(*ret), compare_ranges);
     for (size_t i = 0; i < count; i++) {
         if (n > 0 && extends(&ret[n - 1], ret[i].first))
@@ -195,6 +282,8 @@ static size_t find_ranges(struct port_range *ret, const struct dnat_rule *all, s
         else
             ret[n++] = ret[i];
     }
+    for (size_t i = 1; i < n; i++)
+        ret[i].set = ret[i].first->clients == ret[i - 1].first->clients ? ret[i - 1].set : i;
     return n;
 }
 
@@ -278,11 +367,15 @@ int dnat_table_check(enum ip_family family, bool spreads, struct err *err)
 {
     const struct dnat_endpoint any = {.ip = {.family = family}, .port = 1, .is_remote = spreads};
     const struct dnat_endpoint endpoints[] = {any, any};
-    const struct dnat_rule f = {any.ip, 1, IPPROTO_TCP, endpoints, spreads ? 2 : 1};
+    const struct dnat_rule f = {.ip = any.ip,
+                                .port = 1,
+                                .protocol = IPPROTO_TCP,
+                                .endpoints = endpoints,
+                                .count = spreads ? 2 : 1};
     struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
     int r = nl == NULL ? -errno
                        : nft_try_table(nl, "steellb_check", NFPROTO_INET, fill,
-                                       &(struct content){&(struct port_range){&f, f.port}, 1});
+                                       &(struct content){&(struct port_range){&f, f.port, 0}, 1});
 
     if (nl != NULL)
         mnl_socket_close(nl);

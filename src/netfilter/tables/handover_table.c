@@ -49,7 +49,8 @@ static void fill(struct nft_batch *b, const void *arg)
 
     nft_add_base_chain(b, "arriving", "filter", NF_INET_PRE_ROUTING, NF_IP_PRI_MANGLE);
     for (size_t i = 0; i < c->count; i++) {
-        if (c->all[i].protocol == PROTOCOL_TCP && c->all[i].ip.family == c->to.family)
+        if (c->all[i].count > 0 && c->all[i].protocol == PROTOCOL_TCP &&
+            c->all[i].ip.family == c->to.family)
             put_rule(b, &c->all[i], c->to);
     }
 }

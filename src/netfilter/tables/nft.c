@@ -196,6 +196,28 @@ void nft_add_elements(struct nft_batch *b, const char *set, const struct nft_ele
     put_elements(b, all, count);
 }
 
+/* Increments the address; false on overflow. */
+static bool step(uint8_t bytes[16], size_t len)
+{
+    while (len > 0 && ++bytes[len - 1] == 0)
+        len--;
+    return len > 0;
+}
+
+/* An interval is two elements: its first address, and the one after its last with an end flag. */
+void nft_add_prefix(struct nft_batch *b, const char *set, struct prefix p, uint32_t timeout_ms)
+{
+    uint8_t first[16], end[16];
+    const size_t len = netlink_write_ip(first, prefix_first(p));
+    const struct nft_element interval[] = {
+        {.key = first, .key_len = len, .timeout_ms = timeout_ms},
+        {.key = end, .key_len = len, .flags = NFT_SET_ELEM_INTERVAL_END},
+    };
+
+    (void)netlink_write_ip(end, prefix_last(p)); /* same length */
+    nft_add_elements(b, set, interval, step(end, len) ? 2 : 1);
+}
+
 void nft_delete_element(struct nft_batch *b, const char *set, const struct nft_element *e)
 {
     nft_begin(b, NFT_MSG_DELSETELEM, 0);

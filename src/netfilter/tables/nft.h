@@ -66,6 +66,8 @@ struct nft_element {
 
 void nft_add_elements(struct nft_batch *b, const char *set, const struct nft_element *all,
                       size_t count);
+/* For a set with NFT_SET_INTERVAL, whose prefixes must not overlap. */
+void nft_add_prefix(struct nft_batch *b, const char *set, struct prefix p, uint32_t timeout_ms);
 /* Deletes one element, or all of them if `e` is NULL. */
 void nft_delete_element(struct nft_batch *b, const char *set, const struct nft_element *e);
 

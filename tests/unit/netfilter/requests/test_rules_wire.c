@@ -83,18 +83,41 @@ static bool takes_dnat(uint8_t protocol, struct ip endpoint, struct handover_tar
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     CLEANUP(wr_done) struct wr w = wr_growing();
-    const struct dnat_rule rule = {v4, 80, protocol, &(struct dnat_endpoint){endpoint, 80, true},
-                                   1};
+    const struct dnat_endpoint target = {.ip = endpoint, .port = 80, .is_remote = true};
+    const struct dnat_rule rule = {
+        .ip = v4, .port = 80, .protocol = protocol, .endpoints = &target, .count = 1};
     struct dnat_request q = {&rule, 1, DNAT_HANDOVER, to};
 
     dnat_request_write(&w, &q);
     return dnat_request_read(&q, rd_from(w.start, w.len), a);
 }
 
+/* Two rules share the range. The first one is for `v4`. */
+static bool takes_clients(struct prefix range, struct ip second)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    CLEANUP(wr_done) struct wr w = wr_growing();
+    const struct dnat_clients clients = {&range, 1};
+    const struct dnat_rule rules[] = {
+        {.ip = v4, .protocol = IPPROTO_TCP, .clients = &clients},
+        {.ip = second, .protocol = IPPROTO_SCTP, .clients = &clients}};
+    struct dnat_request q = {.rules = rules, .count = ARRAY_SIZE(rules)};
+
+    dnat_request_write(&w, &q);
+    return dnat_request_read(&q, rd_from(w.start, w.len), a) &&
+           q.rules[0].clients == q.rules[1].clients &&
+           prefix_eq(q.rules[1].clients->ranges[0], range);
+}
+
 static void dnat_rules(void **state)
 {
     (void)state;
     assert_true(takes_dnat(IPPROTO_UDP, v4, (struct handover_target){.v4 = v4}));
+    assert_true(takes_clients(prefix_of(v4, 24), v4));
+    assert_false(takes_clients((struct prefix){v4, 33}, v4));
+    assert_false(takes_clients((struct prefix){.addr.family = IP_V6}, v4));
+    assert_false(takes_clients(prefix_of(v4, 24), (struct ip){.family = IP_V6}));
+    assert_false(takes_dnat(IPPROTO_SCTP, v4, (struct handover_target){.v4 = v4}));
     assert_false(takes_dnat(IPPROTO_ICMP, v4, (struct handover_target){.v4 = v4}));
     assert_false(takes_dnat(IPPROTO_UDP, (struct ip){0}, (struct handover_target){.v4 = v4}));
     assert_false(takes_dnat(IPPROTO_UDP, v4, (struct handover_target){.v6 = v4}));
