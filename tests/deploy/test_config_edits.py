@@ -346,3 +346,26 @@ def test_the_first_installation_waits_for_the_crds(site):
 def test_helm_waits_for_the_crds_as_documented(site):
     site.helm("upgrade --install", OURS, "--create-namespace", *FLAGS, site.values(config(first=WHOLE)))
     assert set(site.specs()) == {"first", "routed", "router"}
+
+
+@pytest.mark.parametrize("is_upgraded", [False, True], ids=["new", "upgraded"])
+def test_the_pool_of_make_install_outlives_the_release(site, is_upgraded):
+    reserve = {"steellb.io/reserve": IPS["low"] + "=default/low"}
+    if is_upgraded:  # from a release without the policy
+        site.install(site.values({"ipAddressPools": {"default": {"spec": {"addresses": [WHOLE]}}},
+                                  "l2Advertisements": {"default": {"spec": {"ipAddressPools": ["default"]}}}}))
+    site.install(addresses="" if is_upgraded else WHOLE)
+    site.admin.patch("IPAddressPool", "default", {"metadata": {"annotations": reserve}}, NAMESPACE)
+    for addresses in ("", WHOLE):
+        site.helm("uninstall")
+        site.install(addresses=addresses)
+        site.install()
+        assert reserve.items() <= site.admin.get("IPAddressPool", "default", NAMESPACE)["metadata"]["annotations"].items()
+        assert site.admin.get("L2Advertisement", "default", NAMESPACE)["spec"] == {"ipAddressPools": ["default"]}
+
+
+def test_null_deletes_the_pool_of_make_install(site):
+    site.install(addresses=WHOLE)
+    site.install(site.values({"ipAddressPools": {"home": {"spec": {"addresses": [WHOLE]}}, "default": None}}),
+                 "--set=config.l2Advertisements.default=null")
+    assert set(site.specs()) == {"home"} and site.admin.list("L2Advertisement", NAMESPACE) == []
