@@ -308,7 +308,7 @@ def test_explain_follows_the_detour(apart):
         status, said = apart.explain("mail-lan")
         return status == 0 and "should be" not in said and said  # the previous test has killed its speaker
     said = until(explained, 2 * PATIENCE, "a healthy Service")
-    assert "oak has no endpoint of this Service, and steers its ports to elm" in said and "firewall and proxy of elm" in said, said
+    assert "oak has no endpoint of this Service, and is to steer its ports to elm" in said and "firewall and proxy of elm" in said, said
     assert not events(apart.plane, "notSteered", "mail-lan")
     until(lambda: (told := apart.explain("mail-bgp"))[0] == 0 and "should" not in told[1], 2 * PATIENCE, "the same with BGP")
 
