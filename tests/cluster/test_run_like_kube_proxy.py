@@ -122,7 +122,8 @@ def for_kube_proxy(objects):
             o["spec"].setdefault("loadBalancerSourceRanges", o["metadata"]["annotations"][ANNOTATION].split(","))
     for o in objects:
         if o["kind"] == "EndpointSlice" and "ports" not in o:
-            o["ports"] = [{"name": p["name"], "protocol": p["protocol"], "port": p["targetPort"] if p.get("targetPort") in PORTS else p["port"]}
+            o["ports"] = [{"name": p["name"], "protocol": p["protocol"],
+                           "port": p["targetPort"] if p.get("targetPort") in PORTS else p["port"]}
                           for p in services[o["metadata"]["labels"]["kubernetes.io/service-name"]]["spec"]["ports"]]
     return objects
 
