@@ -2,9 +2,10 @@
 """Each screen for a real API server, while the controller is stopped or a BGP session is lost."""
 import contextlib
 
+from lab.cluster import NAMESPACE
 from lab.folder import NODES, documents
-from lab.objects import service
-from scene import lan_pool
+from lab.objects import pool, service
+from scene import BROKEN, HEALTHY, lan_pool, peer
 
 LOST = "oak"  # Its only session is that with tor-a.
 OTHERS = sorted(set(NODES) - {LOST})
@@ -87,3 +88,44 @@ def test_a_lost_session(page, web, cluster):
     page.go("")
     page.until_settled()
     assert page.announcers("shop/cdn") == sorted(NODES)
+
+
+def test_standbys_are_those_of_the_real_ip(page, web, cluster):
+    def standbys():
+        for key in HEALTHY:
+            page.go(f"service?key={key}")
+            page.until_text("External IP", ".summary")
+            yield page.text(".summary").partition("Standby nodes")[2]
+
+    page.show(web)
+    before = list(standbys())
+    with stopped_controller(cluster):
+        cluster.publish("shop/new", {})
+        try:
+            cluster.admin.apply(lan_pool("198.18.2.10-198.18.2.39"))
+            cluster.admin.apply(pool("former", "198.18.1.10-198.18.1.39", autoAssign=False))
+            cluster.admin.patch("L2Advertisement", "lan", {"spec": {"ipAddressPools": ["lan", "former"]}}, NAMESPACE)
+            page.go("service?key=shop/web")
+            page.until_text("Pool\nformer", ".summary")
+            page.until(lambda: list(standbys()) == before, "the same standbys")
+            page.go("service?key=shop/new")
+            page.until_text("Ports", ".summary")
+            assert "Standby" not in page.text(".summary")
+        finally:
+            page.go("")
+            cluster.admin.delete("Service", "new", "shop")
+            cluster.admin.delete("IPAddressPool", "former", NAMESPACE)
+            cluster.admin.patch("L2Advertisement", "lan", {"spec": {"ipAddressPools": ["lan"]}}, NAMESPACE)
+    page.go("")
+    page.until_settled()
+
+
+def test_an_invalid_peer_is_not_the_cause_of_unready_pods(page, web, cluster):
+    page.show(web)
+    cluster.admin.create(peer("odd", "198.18.0.3", bfdProfile="missing"))
+    try:
+        page.until_text("missing", ".attention")
+        assert "Cause: It has no ready endpoint." in page.find(".attention li", BROKEN).text
+    finally:
+        cluster.admin.delete("BGPPeer", "odd", NAMESPACE)
+    page.until_settled()

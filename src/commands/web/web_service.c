@@ -49,15 +49,35 @@ static const char *pool_of(const struct plan *p, size_t service, const char *pla
     return pool != NULL ? pool->name : "";
 }
 
-static void put_standbys(json_t *row, const struct view *v, const struct string_list *owners)
+/* The election for the IPs that it holds, which the controller may have yet to change. */
+static struct l2_verdict election_of(const struct plan *p, size_t service, struct arena *a)
 {
-    size_t count = v->l2 != NULL ? v->l2->eligible_count : 0, others = count;
+    const struct held_ips ips = observed_ips(p, service, a);
+    struct decide_service held = p->services[service];
+    struct l2_verdict l2 = {0};
+
+    if (p->cfg == NULL || ips.count == 0)
+        return l2;
+    if (observed_is_as_planned(p, service, a))
+        return p->l2[service];
+    held.addrs = ips.items;
+    held.addr_count = ips.count;
+    held.pool = snapshot_pool_of(p->cfg, ips.items, ips.count);
+    if (held.pool != NULL)
+        decide_l2(&p->world, &held, a, &l2);
+    return l2;
+}
+
+static void put_standbys(json_t *row, const struct plan *p, struct l2_verdict l2,
+                         const struct string_list *owners)
+{
+    size_t others = l2.eligible_count;
     json_t *names = json_array();
 
-    for (size_t i = 0; i < count && i < v->l2->candidate_count; i++) {
-        const char *node = v->nodes[v->l2->candidates[i].node];
+    for (size_t i = 0; i < l2.eligible_count && i < l2.candidate_count; i++) {
+        const char *node = p->cfg->nodes.items[l2.candidates[i].node];
 
-        if (v->l2->candidates[i].reason != L2_OK)
+        if (l2.candidates[i].reason != L2_OK)
             break;
         if (string_list_has(owners, node))
             others--;
@@ -116,7 +136,7 @@ json_t *web_row(const struct web_source *s, size_t service)
     shares = setup_shares(&v, h.arena).texts;
     if (shares.count > 0)
         json_object_set_new(row, "shares", report_json_strings(&shares));
-    put_standbys(row, &v, &by.layer2);
+    put_standbys(row, p, election_of(p, service, h.arena), &by.layer2);
     return row;
 }
 
