@@ -333,6 +333,10 @@ def test_a_failover_is_seen_without_a_reload(page, web, cluster):
         assert cluster.speakers.owners("198.18.1.10") == {after}
         assert page.text(".chip.moved .from") == f"moved from {before}"
         assert page.text("#news") == f"shop/web moved from {before} to {after}."
+        animation = "return getComputedStyle(document.querySelector('.chip.moved')).animationName"
+        assert page.script(animation) != "none"
+        page.prefer(motion="reduce")
+        assert page.script(animation) == "none"
         assert page.focused("data-service") == "shop/web"
         page.until_text("unreachable", f"[data-node={before}] .badge")
         page.click(".chip")

@@ -12,7 +12,6 @@ from scene import Web
 
 VIP = "198.18.0.10"
 HOME = pool("home", "198.18.0.10-198.18.0.19")
-ANIMATION = "return getComputedStyle(document.querySelector('.chip.moved')).animationName"
 
 
 def fill(folder, nodes=NODES):
@@ -42,13 +41,11 @@ def test_an_edit_is_shown_and_disturbs_nothing_on_the_page(page, serve, folder):
     page.press("/", "we")
     page.script("scrollTo(0, 120)")
     folder.put("nodes.yaml", *(node(name, labels={EXCLUDE_LABEL: ""} if name == before else {}) for name in NODES))
-    page.until_text(f"moved from {before}", ".chip")
+    page.until(lambda: page.announcers("default/web") != [before], "another node")
+    assert "moved" not in page.text() and page.all(".chip.moved") == []
     assert page.script("return scrollY") >= 100
     page.press("b")
     assert page.find("input[name=q]").get_property("value") == "web"
-    assert page.script(ANIMATION) != "none"
-    page.prefer(motion="reduce")
-    assert page.script(ANIMATION) == "none"
 
     page.go("what-if")
     assert page.what_if(documents(service("new"))) == 0

@@ -94,3 +94,47 @@ def test_a_reload_keeps_the_text_of_what_if(page, shown):
         page.paste(text)
         page.driver.refresh()
         assert page.find("textarea").get_property("value") == text
+
+
+def test_a_port_selects_among_the_holders(page, shown, folder):
+    from selenium.webdriver import Keys
+    folder.put("udp.yaml", service("udp", annotations=SHARED, loadBalancerIP="198.18.8.2", ports=[{"port": 53, "protocol": "UDP"}]))
+    page.until_text("96 Services")
+    for text, name in (("198.18.8.2:53/UDP", "udp"), ("198.18.8.2:53/tcp", "dns"), ("198.18.8.2:80/UDP", None), ("198.18.8.2:5", None),
+                       ("198.18.8.1:81", None)):
+        page.go("services")
+        page.press("/", text, Keys.ENTER)
+        page.drawn()
+        assert page.text("h1") == (f"default/{name}" if name else "Services"), text
+        assert name or "No Service has that port" in page.text(".holder")
+
+
+@pytest.mark.parametrize("view", ["services", "map", "pools"])
+def test_a_reload_keeps_the_place(page, shown, view):
+    page.resize(420, 400)
+    page.go(view)
+    page.script("scrollTo(0, 600)")
+    page.driver.refresh()
+    page.until(lambda: page.script("return scrollY") == 600, "the same place")
+
+
+def test_a_reload_says_that_files_are_gone(page, shown, tmp_path):
+    (tmp_path / "new.yaml").write_text(documents(service("new")))
+    page.drop(tmp_path / "new.yaml")
+    page.exit_status()
+    page.driver.refresh()
+    page.until_text("The reload has discarded 1 file", ".picker")
+
+
+def test_a_long_ip_breaks_no_name(page, serve, folder):
+    ip, name = "2001:db8:aaaa:bbbb:cccc:dddd:eeee:ffff", "ingress-controller-https"
+    ports = [{"name": f"p{port}", "port": port} for port in (80, 443, 8443)]
+    folder.put("all.yaml", node("oak"), pool("addresses", ip + "/128"), l2_advertisement(), service(name, "IPv6", ports=ports))
+    page.show(serve("-f", folder.path), "services")
+    lines = "const r = new Range(); r.selectNodeContents(arguments[0]); return new Set([...r.getClientRects()].map(e => e.top)).size"
+    assert [page.script(lines, page.find(".services td " + part)) for part in ("a", "code")] == [1, 1]
+    folder.put("long.yaml", service("n" * 63))
+    page.until_text("2 Services")
+    for width in (1280, 1220, 360):
+        page.resize(width, 800)
+        assert page.overflow() == 0, width

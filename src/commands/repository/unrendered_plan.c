@@ -44,6 +44,21 @@ static const struct pool *pool_with(const struct plan *p, struct ip ip)
     return ipam_pool_of(p->ipam, ip);
 }
 
+void unrendered_each_ip(const struct plan *p,
+                        void (*fn)(void *arg, const char *source, struct ip ip), void *arg)
+{
+    const struct unrendered_list *list = unrendered_of(p);
+
+    for (size_t i = 0; list != NULL && i < list->count; i++) {
+        for (size_t k = 0; k < list->items[i].request_count; k++) {
+            const struct requested all = requested_by(&list->items[i].requests[k]);
+
+            for (size_t n = 0; n < all.count; n++)
+                fn(arg, list->items[i].name, all.ips[n]);
+        }
+    }
+}
+
 /* --- warnings --- */
 
 /* Unlike a request of the Service itself, that of a Gateway falls back to any address. */

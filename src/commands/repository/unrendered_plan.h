@@ -12,6 +12,10 @@ void unrendered_set_options(struct plan_options *options, const struct unrendere
 /* The list that the plan was given, or NULL. */
 const struct unrendered_list *unrendered_of(const struct plan *p);
 
+/* Calls `fn` for each IP that a chart or another unrendered source requests. */
+void unrendered_each_ip(const struct plan *p,
+                        void (*fn)(void *arg, const char *source, struct ip ip), void *arg);
+
 enum request_outcome {
     REQUEST_GETS,        /* `to` is requested anew */
     REQUEST_MOVES,       /* `to` is requested instead of `from` */

@@ -7,6 +7,7 @@
 #include "model/json_text.h"
 #include "model/node_pool.h"
 #include "model/selector.h"
+#include "repository/unrendered_plan.h"
 #include "web/web_documents.h"
 
 #include <stdlib.h>
@@ -15,7 +16,7 @@
 #define AVOIDED_RANGE_MAX 65536.0
 
 /* Of several uses of an address, the first one is shown. */
-enum use { USE_USED, USE_RESERVED, USE_KEPT, USE_NODE, USE_AVOIDED };
+enum use { USE_USED, USE_REQUESTED, USE_RESERVED, USE_KEPT, USE_NODE, USE_AVOIDED };
 enum { USES = USE_AVOIDED + 1 };
 
 struct mark {
@@ -109,6 +110,11 @@ static void mark_kept(struct marks *m, const struct plan *p, struct arena *a)
     }
 }
 
+static void mark_requested(void *marks, const char *source, struct ip ip)
+{
+    mark(marks, ip, USE_REQUESTED, source);
+}
+
 /* Node pools may overlap, so with `only`, the Services of the other ones are left out. */
 static struct marks marks_of(const struct plan *p, const struct pool *only, struct arena *a)
 {
@@ -126,6 +132,7 @@ static struct marks marks_of(const struct plan *p, const struct pool *only, stru
     for (size_t i = 0; i < p->cfg->pool_count; i++)
         mark_pool(&m, &p->cfg->pools[i]);
     mark_kept(&m, p, a);
+    unrendered_each_ip(p, mark_requested, &m);
     if (m.count > 1)
         qsort(m.items, m.count, sizeof(*m.items), by_address);
     return m;
@@ -164,11 +171,9 @@ static void add_free(struct text *spans, struct ip first, struct ip last)
 static const struct mark *add_marked(struct text *spans, const struct mark *at,
                                      const struct mark *end)
 {
-    static const char *const uses[] = {[USE_USED] = "used",
-                                       [USE_RESERVED] = "reserved",
-                                       [USE_KEPT] = "kept",
-                                       [USE_NODE] = "node",
-                                       [USE_AVOIDED] = "avoided"};
+    static const char *const uses[] = {
+        [USE_USED] = "used", [USE_REQUESTED] = "requested", [USE_RESERVED] = "reserved",
+        [USE_KEPT] = "kept", [USE_NODE] = "node",           [USE_AVOIDED] = "avoided"};
     json_t *services = json_array();
     const struct mark *m = at;
 
@@ -258,11 +263,11 @@ static void add_family(json_t *families, const struct pool *p, enum ip_family fa
     if (!t.has_range)
         return;
     json_array_append_new(
-        families,
-        json_pack("{s:s, s:I, s:I, s:I, s:I, s:I}", "name", family == IP_V4 ? "IPv4" : "IPv6",
-                  "used", t.uses[USE_USED], "free",
-                  (json_int_t)capacity - (t.uses[USE_USED] - t.avoided_in_use), "reserved",
-                  t.uses[USE_RESERVED], "kept", t.uses[USE_KEPT], "node", t.uses[USE_NODE]));
+        families, json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "name",
+                            family == IP_V4 ? "IPv4" : "IPv6", "used", t.uses[USE_USED], "free",
+                            (json_int_t)capacity - (t.uses[USE_USED] - t.avoided_in_use),
+                            "requested", t.uses[USE_REQUESTED], "reserved", t.uses[USE_RESERVED],
+                            "kept", t.uses[USE_KEPT], "node", t.uses[USE_NODE]));
 }
 
 static json_t *pool_json(const struct plan *plan, const struct pool *p, const struct marks *marks)

@@ -12,6 +12,7 @@ import { peersSection } from "./peers.js";
 import { drawReadout, watchPointer } from "./pointer.js";
 import { poolsSection } from "./pools.js";
 import { onRedraw, redraw } from "./redraw.js";
+import { keptOverReloads } from "./reload.js";
 import { filteredLink, parameter, readRoute, route } from "./route.js";
 import { loadService, serviceView } from "./service.js";
 import { servicesView } from "./services.js";
@@ -39,7 +40,7 @@ const VIEWS = [
 ];
 
 /** @type {Map<number, { top: number, selector: string, index: number }>} Where the user has left each entry of the browser's history. */
-const places = new Map();
+const places = new Map(keptOverReloads("places", () => [...places.set(entry, currentPlace())]));
 let entry = 0;
 let hasNavigated = false;
 let isMarked = false;
@@ -93,7 +94,7 @@ function draw() {
     store.isLoaded && h("b.line", null, `The data is stale or incomplete since ${time(stale.sinceMs)}`), stale.text));
   patch("main", view.hasFilters && filterBar(), h("div", { key: view.name }, view.draw()));
   drawReadout();
-  if (hasNavigated) {
+  if (hasNavigated || (store.isLoaded && !isMarked && places.has(entry))) {
     hasNavigated = false;
     restorePlace();
   }

@@ -82,8 +82,9 @@ export interface Pool {
 export interface Family {
   name: "IPv4" | "IPv6";
   used: number;
-  /** It saturates at 2^63 - 1, and includes the next three. */
+  /** It saturates at 2^63 - 1, and includes the next four. */
   free: number;
+  requested: number;
   reserved: number;
   kept: number;
   node: number;
@@ -96,9 +97,9 @@ export interface Span {
   last?: string;
   /** Absent if it is 1. */
   count?: number;
-  /** "node": a node has the address. "avoided": avoidBuggyIPs. */
-  use: "used" | "reserved" | "kept" | "node" | "avoided" | "free";
-  /** Those that use it, or for which it is reserved or kept; the latter may not exist. */
+  /** "requested": by a chart that was not rendered. "node": a node has the address. "avoided": avoidBuggyIPs. */
+  use: "used" | "requested" | "reserved" | "kept" | "node" | "avoided" | "free";
+  /** Those that use it, or for which it is reserved or kept; the latter may not exist. With "requested", the charts. */
   services?: Key[];
 }
 
@@ -273,6 +274,13 @@ export interface Diff {
     fields: { field: string; from: string | null; to: string | null }[];
   }[];
   addresses: { namespace: string; name: string; from: string[]; to: string[] }[];
+  requests?: {
+    change: "gets" | "moves" | "loses" | "unannounced" | "loses-gateway";
+    source: string;
+    path: string;
+    from: string | null;
+    to: string | null;
+  }[];
   lostGateways?: { namespace: string; name: string; address: string; gateway: string }[];
   owners: { namespace: string; name: string; address: string; from: string | null; to: string | null }[];
   routes: { change: "added" | "removed" | "changed"; node: string; peer: string; prefix: string }[];

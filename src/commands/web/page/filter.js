@@ -4,7 +4,7 @@ import { h } from "./dom.js";
 import { holderNotice } from "./holder.js";
 import { STATE_TONES } from "./parts.js";
 import { FILTERS, filters, link, parameter, setFilters } from "./route.js";
-import { exactRows, matchesRow, search } from "./search.js";
+import { exactRows, hasPort, matchesRow, search } from "./search.js";
 import { store } from "./store.js";
 
 /** @typedef {import("./documents.js").Row} Row */
@@ -68,7 +68,7 @@ function openMatch(event) {
   const { rows, exact } = refresh();
   const named = exact.filter((row) => rows.includes(row));
   const row = (search().target && exact[0]) || [named, rows].find((list) => list.length === 1)?.[0];
-  if (row) location.hash = link("service", { key: row.key });
+  if (row && hasPort(row)) location.hash = link("service", { key: row.key });
 }
 
 export function filterBar() {

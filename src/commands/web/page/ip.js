@@ -2,7 +2,7 @@
 // IPs as numbers, so that their spelling does not matter.
 
 /** @typedef {bigint} Ip 128 bits, with IPv4 mapped into IPv6 (RFC 4291, section 2.5.5.2) */
-/** @typedef {{ ip: Ip, first: Ip, last: Ip, port: number }} Target an IP, the bounds of its prefix, and a port or 0 */
+/** @typedef {{ ip: Ip, first: Ip, last: Ip, port: string }} Target an IP, the bounds of its prefix, and "53/UDP", "53/" or "" */
 
 const MAPPED = 0xffffn << 32n;
 
@@ -32,13 +32,14 @@ export const parseIp = (text) => (text.includes(":") ? parseV6(text) : parseV4(t
 /** An IP alone, with a prefix length, with a port, or as the host of a URL. @param {string} text @returns {Target | null} */
 export function parseTarget(text) {
   const bare = /^\w+:\/\/([^/?#]*)/.exec(text)?.[1] ?? text;
-  const [, host = bare, port] = /^\[(.*)\](?::(\d*))?(?:\/[a-z]+)?$/i.exec(bare) ?? /^([\d.]+):(\d*)(?:\/[a-z]+)?$/i.exec(bare) ?? [];
+  const [, host = bare, port, protocol = ""] =
+    /^\[(.*)\](?::(\d*))?(?:\/([a-z]+))?$/i.exec(bare) ?? /^([\d.]+):(\d*)(?:\/([a-z]+))?$/i.exec(bare) ?? [];
   const [, address = host, length] = /^(.*)\/(\d{0,3})$/.exec(host) ?? [];
   const ip = parseIp(address);
   const hostBits = length ? (address.includes(":") ? 128 : 32) - Number(length) : 0;
   if (ip === null || hostBits < 0) return null;
   const mask = (1n << BigInt(hostBits)) - 1n;
-  return { ip, first: ip & ~mask, last: ip | mask, port: Number(port ?? 0) };
+  return { ip, first: ip & ~mask, last: ip | mask, port: port ? `${Number(port)}/${protocol.toUpperCase()}` : "" };
 }
 
 /** Whether the target has an IP from `first` to `last`. @param {Target} target @param {Ip | null} first @param {Ip | null} [last] */

@@ -5,10 +5,8 @@ import { h } from "./dom.js";
 import { heading } from "./parts.js";
 import { Picker } from "./picker.js";
 import { link } from "./route.js";
-import { forgetMoves } from "./store.js";
 
 export const manifestsPicker = new Picker("Open", async (files) => {
-  forgetMoves();
   await backend.open?.(files);
   location.hash = link("");
 });

@@ -3,6 +3,7 @@
 import { h } from "./dom.js";
 import { number } from "./format.js";
 import { redraw } from "./redraw.js";
+import { keptOverReloads } from "./reload.js";
 import { link } from "./route.js";
 import { isPrediction, store } from "./store.js";
 
@@ -90,7 +91,7 @@ export function table(titles, rows) {
 }
 
 /** @type {Map<string, number>} */
-const limits = new Map();
+const limits = new Map(keptOverReloads("limits", () => [...limits]));
 
 /**
  * The beginning of a list, and a button that doubles it.

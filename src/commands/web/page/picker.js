@@ -6,6 +6,7 @@ import { count, message } from "./format.js";
 import { MAX_BYTES, TOO_LARGE } from "./framing.js";
 import { capped, notice } from "./parts.js";
 import { redraw } from "./redraw.js";
+import { keptOverReloads } from "./reload.js";
 
 /** @typedef {import("./documents.js").InputFile} InputFile */
 /** @typedef {[name: string, file: File]} Named */
@@ -53,18 +54,11 @@ export class Picker {
     this.action = action;
   }
 
-  /** The text is stored only for this tab and this link. */
+  /** Files are too large for the browser's storage. */
   keepTextOverReloads() {
-    const key = `${location.pathname} ${this.verb}`;
-    try {
-      this.text = sessionStorage.getItem(key) ?? "";
-    } catch {
-      return; // The user has turned the browser's storage off.
-    }
-    addEventListener("pagehide", () => {
-      sessionStorage.removeItem(key); // An older text must not return if this one exceeds the quota.
-      if (this.text) sessionStorage.setItem(key, this.text);
-    });
+    this.text = keptOverReloads(this.verb, () => this.text) ?? "";
+    const lost = keptOverReloads(`${this.verb} files`, () => this.files.size);
+    if (lost) this.error = `The reload has discarded ${count(lost, "file")}. Drop or choose ${lost > 1 ? "them" : "it"} again.`;
   }
 
   /** Submits after adding files; one of the same name is replaced. @param {Named[] | Promise<Named[]>} [added] */

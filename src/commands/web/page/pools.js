@@ -16,8 +16,8 @@ import { store } from "./store.js";
 
 /** The mark of each kind of cell, and its meaning in the legend. */
 const CELLS = {
-  used: ["", "used"], bad: ["!", "its Service is broken or degraded"], reserved: ["R", "reserved"], kept: ["K", "kept"],
-  node: ["N", "node IP"], avoided: ["×", "avoided (avoidBuggyIPs)"], free: ["", "free"],
+  used: ["", "used"], bad: ["!", "its Service is broken or degraded"], requested: ["C", "requested by a chart"],
+  reserved: ["R", "reserved"], kept: ["K", "kept"], node: ["N", "node IP"], avoided: ["×", "avoided (avoidBuggyIPs)"], free: ["", "free"],
 };
 const MAX_RUN = 16;
 
@@ -68,9 +68,10 @@ function range(name, pool, { whole, spans }, limit) {
 }
 
 /** @param {import("./documents.js").Family} family */
-function usage({ name, used, free, reserved, kept, node }) {
-  const aside = [reserved > 0 && `${number(reserved)} reserved`, kept > 0 && `${number(kept)} kept`, node > 0 && count(node, "node IP")];
-  const parts = { used, reserved, kept, node, free: free - reserved - kept - node };
+function usage({ name, used, free, requested, reserved, kept, node }) {
+  const aside = [...Object.entries({ requested, reserved, kept }).map(([use, n]) => n > 0 && `${number(n)} ${use}`),
+    node > 0 && count(node, "node IP")];
+  const parts = { used, requested, reserved, kept, node, free: free - requested - reserved - kept - node };
   return h("div.family", { key: name },
     h("p", null, h("b", null, name), ` ${number(used)} used, ${number(free)} free`,
       aside.some(Boolean) && h("small", null, ` (including ${aside.filter(Boolean).join(", ")})`)),
@@ -79,6 +80,7 @@ function usage({ name, used, free, reserved, kept, node }) {
 }
 
 const legend = () => h("ul.legend", { "aria-hidden": "true" }, Object.entries(CELLS).map(([use, [mark, meaning]]) =>
+  (use !== "requested" || store.pools.some(({ families }) => families.some(({ requested }) => requested > 0))) &&
   h("li", null, h(`span.cell.${use === "bad" ? "used.bad" : use}`, null, mark), meaning)));
 
 /** The IPs of a node pool. @param {{ whole: Pool["ranges"][number], spans: Span[] }[]} nodes */

@@ -36,11 +36,16 @@ export function matchesPrefix(prefix) {
 /** @param {Row} row */
 export const matchesRow = (row) => matchesName(row.key) || matchesName(row.pool) || row.addresses.some((address) => matchesIp(address));
 
+/** True if the search names no port. @param {Row} row */
+export function hasPort(row) {
+  const wanted = search().target?.port;
+  return !wanted || row.ports.some((port) => port.startsWith(wanted));
+}
+
 /** The Services that have exactly this IP or name. Of those that share an IP, the one with the port is first. */
 export function exactRows() {
   const { text, target } = search();
   if (!target) return text ? store.rows.filter(({ key }) => key === text || key.endsWith(`/${text}`)) : [];
-  const hasPort = (/** @type {Row} */ row) => Number(row.ports.some((port) => parseInt(port, 10) === target.port));
   const holders = store.rows.filter((row) => row.addresses.some((address) => parseIp(address) === target.ip));
-  return holders.sort((a, b) => hasPort(b) - hasPort(a));
+  return holders.sort((a, b) => Number(hasPort(b)) - Number(hasPort(a)));
 }

@@ -35,7 +35,7 @@ function putRows({ reset, put, drop }, moves) {
   for (const row of put) {
     store.byKey.set(row.key, row);
     const [to, second] = row.layer2;
-    if (!to || second) continue;
+    if (!to || second || isPrediction()) continue;
     const from = owners.get(row.key);
     if (from && from !== to) moves.push({ key: row.key, from, to, timeMs: Date.now() });
     owners.set(row.key, to);
@@ -76,10 +76,4 @@ export function expireMoves() {
   const before = store.moves.size;
   for (const move of store.moves.values()) if (Date.now() - move.timeMs > MOVE_SHOWN_MS) store.moves.delete(move.key);
   if (store.moves.size < before) store.rows = [...store.rows];
-}
-
-/** Before other manifests replace the present ones. */
-export function forgetMoves() {
-  owners.clear();
-  store.moves.clear();
 }

@@ -13,7 +13,7 @@ import { old, store } from "./store.js";
 
 const STATUSES = /** @type {const} */ ([
   ["good", "No IP in use is affected."],
-  ["bad", "The configuration would have errors."],
+  ["bad", "The configuration would have errors, or a request could not be met."],
   ["bad", "The manifests cannot be read."],
   ["warn", "An IP would move, be lost, lose its gateway or no longer be announced."],
   ["unsure", "Part of the change was not evaluated."],
@@ -26,6 +26,9 @@ const CAVEATS = /** @type {const} */ ({
   reroutes: ["good", "Every IP in use stays announced, but nodes or routes change."],
 });
 const UNSURE = /** @type {const} */ (["unsure", "No disruption was found, but the data is stale or incomplete."]);
+const REQUESTS = {
+  "gets": "new", "moves": "moves", "loses": "is lost", "unannounced": "is no longer announced", "loses-gateway": "loses its gateway",
+};
 const LEVELS = /** @type {const} */ ({ fault: "bad", warning: "warn", assumed: "plain" });
 
 /** @type {{ answer: WhatIf, files: InputFile[], timeMs: number, isOld: boolean } | null} */
@@ -56,7 +59,7 @@ function findingItem({ level, file, line, text }, files) {
   const place = line > 0 ? `${file}, line ${line}` : file;
   return h("li", null, notice(LEVELS[level], level,
     file === PASTED && line > 0 ? h("button.place", { onclick: () => selectLine(line) }, place) : place && h("b", null, place),
-    place && ": ", text, source && h("code.source", null, source)));
+    place && ": ", level === "assumed" && h("b", null, "assumed: "), text, source && h("code.source", null, source)));
 }
 
 /** @template T @param {string} title @param {string[]} columns @param {T[] | undefined} list @param {(item: T) => Child[]} cells */
@@ -81,6 +84,8 @@ function details({ findings, diff, unannounced, output }, files) {
   return [
     h("ul", null, shown.map((finding) => findingItem(finding, files))), more,
     changes("IPs", ["Service", "Before", "After"], diff?.addresses, (c) => [service(c), code(c.from.join(", ")), code(c.to.join(", "))]),
+    changes("Requests of charts", ["Source", "Change", "Before", "After"], diff?.requests,
+      (c) => [[c.source, h("span.line.facts", null, c.path)], REQUESTS[c.change], code(c.from), code(c.to)]),
     changes("No longer announced", ["Service", "IP"], unannounced, (c) => [service(c), code(c.address)]),
     changes("Lost gateways", ["Service", "IP", "Gateway"], diff?.lostGateways, (c) => [service(c), code(c.address), code(c.gateway)]),
     changes("Announcing nodes", ["Service", "IP", "Before", "After"], diff?.owners,
