@@ -453,6 +453,7 @@ static struct handover_wish wish_of(const struct event_scope *e, const struct re
     for (const struct party *p = r->parties; p != NULL; p = p->next) {
         if (p->wish.obstacle > wish.obstacle && !(is_probed(&p->wish) && is_known))
             wish.obstacle = p->wish.obstacle;
+        wish.is_taken = wish.is_taken || p->wish.is_taken;
         /* That node can serve this Service. If it cannot serve all of them, it says so itself. */
         if (p->wish.elected == wish.unfit)
             wish.unfit = 0;
