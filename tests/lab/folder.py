@@ -158,14 +158,14 @@ class Process:
 
     serial = 0
 
-    def __init__(self, net, ns, folder, *args, name=None, socket_path=None, prefix=()):
+    def __init__(self, net, ns, folder, *args, name=None, socket_path=None, prefix=(), program=None):
         Process.serial += 1
         self.net, self.ns = net, ns
         stem = os.path.join(net.folder, f"{ns}{Process.serial}")
         self.socket_path, self.log_path = socket_path or stem + ".sock", stem + ".log"
         with open(self.log_path, "wb") as log:
             self.process = net.popen(
-                ns, *prefix, binary(), "run", "-f", folder, "--node-name", name or ns,
+                ns, *prefix, program or binary(), "run", "-f", folder, "--node-name", name or ns,
                 "--control-socket", self.socket_path, *args, stdin=subprocess.DEVNULL, stdout=log,
                 stderr=log, env=ENV)
 

@@ -8,17 +8,12 @@
 #include "base/ip_list.h"
 #include "plan/plan.h"
 
-struct ip_list holdings_ips(const struct holdings *h); /* sorted */
-
-/* All of `x`, and the Services of `y` that it lacks. The result borrows their names. */
-struct holdings holdings_union(const struct holdings *x, const struct holdings *y, struct arena *a);
-
 /* The IPs of the Services that `before` has, but `after` does not even list. Sorted. */
 struct ip_list ips_of_removed(const struct plan *before, const struct plan *after);
 
-/* Adds the absent Services whose IPs no other Service has got. The result borrows from both. */
-struct remembered absent_recall(const struct remembered *r, const struct holdings *absent,
-                                struct arena *a);
+/* The absent Services whose IPs no assigned Service has got. The result borrows their names. */
+struct holdings absent_untaken(const struct holdings *absent, const struct holdings *assigned,
+                               struct arena *a);
 
 /* Copies those of `awaited` that are not assigned. `known` is the number of assigned and absent
  * Services so far. Beyond a limit, each Service that adds to it displaces an absent one. */

@@ -1,6 +1,7 @@
 lib_run = static_library('run',
   files(
     'absent.c',
+    'agreement.c',
     'file_replace.c',
     'folder_reader.c',
     'pin.c',

@@ -76,6 +76,13 @@ void run_services_done(struct run *run)
     map_done(&run->services);
 }
 
+bool run_announces(const struct run *run, const char *service)
+{
+    const struct run_service *s = map_find_str(&run->services, service);
+
+    return s != NULL && s->announced.protocols != 0;
+}
+
 void run_on_no_interface(void *arg, struct announced *announced, struct ip ip)
 {
     const struct run_service *s = (const void *)announced; /* its first member */
@@ -465,10 +472,10 @@ static void on_work(void *arg)
         }
         if (a->old == NULL || a->old->store != NULL)
             end_reading(a);
-        holdings_share(run);
     }
     applying_free(a);
     run->applying = NULL;
+    holdings_share(run);
     run_go_on(run);
 }
 

@@ -150,9 +150,13 @@ static void search_subdirectory(struct search *s, const char *path, bool has_own
     }
     if (!has_own_hash && !is_for_manifests(s, &state))
         return;
-    if (s->path == NULL || state.remembered.assigned.revision > s->found.assigned.revision) {
+    if (s->path == NULL || state.remembered.revision > s->found.revision) {
+        const struct holdings *assigned = &state.remembered.assigned;
+        const struct holdings untaken = absent_untaken(&state.absent, assigned, s->arena);
+
         s->path = path;
-        s->found = absent_recall(&state.remembered, &state.absent, s->arena);
+        s->found = state.remembered;
+        s->found.assigned = holdings_union(assigned, &untaken, s->arena);
     }
 }
 

@@ -62,7 +62,7 @@ void state_format(struct text *out, const struct saved_state *s)
     const struct remembered *r = &s->remembered;
     json_t *root = json_pack(
         "{s:i, s:o, s:o, s:I, s:o, s:o}", "version", VERSION, "manifests", json_text(s->manifests),
-        "lbClass", json_text(s->lb_class), "revision", (json_int_t)r->assigned.revision, "services",
+        "lbClass", json_text(s->lb_class), "revision", (json_int_t)r->revision, "services",
         services_json(&r->assigned, &s->new_ips), "requests", requests_json(&r->requests));
 
     if (s->absent.count > 0)
@@ -86,7 +86,8 @@ static bool read_ips(struct holding *h, const json_t *ips)
     return true;
 }
 
-static bool read_services(struct holdings *ret, json_t *services, struct arena *a)
+static bool read_services(struct holdings *ret, json_t *services, uint32_t revision,
+                          struct arena *a)
 {
     struct holding *items = arena_calloc(a, json_object_size(services), sizeof(*items));
     size_t count = 0;
@@ -95,6 +96,7 @@ static bool read_services(struct holdings *ret, json_t *services, struct arena *
 
     json_object_foreach(services, name, ips)
     {
+        items[count].stamp = revision;
         items[count].service = arena_strdup(a, name);
         if (!read_ips(&items[count++], ips))
             return false;
@@ -157,6 +159,7 @@ int state_parse(struct saved_state *ret, const struct text *bytes, struct arena 
 {
     CLEANUP(json_decrefp) json_t *root = json_loadb(text_str(bytes), bytes->len, 0, NULL);
     const unsigned version = json_member_number(root, "version", UINT32_MAX);
+    const uint32_t revision = json_member_number(root, "revision", UINT32_MAX);
     json_t *absent = json_object_get(root, "absent");
     struct saved_state s = {.manifests = arena_strdup(a, json_member_text(root, "manifests")),
                             .lb_class = arena_strdup(a, json_member_text(root, "lbClass"))};
@@ -165,11 +168,11 @@ int state_parse(struct saved_state *ret, const struct text *bytes, struct arena 
         return err_set(err, -EBADMSG, "its format has version %u, and this release reads only %d",
                        version, VERSION);
     if (version == 0 ||
-        !read_services(&s.remembered.assigned, json_object_get(root, "services"), a) ||
-        (absent != NULL && !read_services(&s.absent, absent, a)) ||
+        !read_services(&s.remembered.assigned, json_object_get(root, "services"), revision, a) ||
+        (absent != NULL && !read_services(&s.absent, absent, revision, a)) ||
         !read_requests(&s.remembered.requests, json_object_get(root, "requests"), a))
         return err_set(err, -EBADMSG, "the file is damaged");
-    s.remembered.assigned.revision = json_member_number(root, "revision", UINT32_MAX);
+    s.remembered.revision = revision;
     s.new_ips = read_new_ips(root, a);
     *ret = s;
     return 0;

@@ -1,0 +1,4 @@
+# Histories of several `steellb run` hosts: see main.c. The definitions in host.c and events.c take the place of files of src.
+run_sim = executable('run_sim', files('events.c', 'host.c', 'judge.c', 'main.c', 'repository.c'), dependencies: [run])
+test('sim/run_holdings', run_sim, args: ['1', sanitized ? '30' : '300'], suite: ['sim', 'quick'], timeout: 300)
+quick_programs += run_sim
