@@ -25,6 +25,8 @@ struct applying {
     struct decide_world alive;         /* the same, with our node alive, for BGP */
     bool has_node;                     /* the folder has our Node */
     bool awaits_rules;
+    size_t *due; /* NULL for a new plan; otherwise the indexes of the only Services to put */
+    size_t due_count;
     struct report report;
     struct timer work;
     size_t step, at;
@@ -61,6 +63,7 @@ static void service_end(struct run *run, struct run_service *s)
 {
     announcer_forget(run->announcer, &s->announced);
     (void)map_del_str(&run->services, s->key); /* which is s */
+    (void)map_del_str(&run->due, s->key);
     free(s);
 }
 
@@ -74,13 +77,33 @@ void run_services_done(struct run *run)
         free(s);
     }
     map_done(&run->services);
+    map_done(&run->due);
 }
 
 bool run_announces(const struct run *run, const char *service)
 {
     const struct run_service *s = map_find_str(&run->services, service);
 
-    return s != NULL && s->announced.protocols != 0;
+    return s != NULL && s->announced.protocols != 0 &&
+           (run->applying == NULL || run->applying->due != NULL);
+}
+
+void run_on_again_one(void *arg, struct announced *announced)
+{
+    struct run_service *s = (void *)announced; /* its first member */
+    struct run *run = arg;
+
+    (void)map_put_str(&run->due, s->key, s); /* it may be there already */
+    run_go_on(run);
+}
+
+/* The index of the Service in the plan, or -1. */
+static int find_key(const struct plan *p, const char *key)
+{
+    const char *slash = strchr(key, '/');
+    CLEANUP(xfreep) char *namespace = xstrndup(key, (size_t)(slash - key));
+
+    return plan_find(p, namespace, slash + 1);
 }
 
 void run_on_no_interface(void *arg, struct announced *announced, struct ip ip)
@@ -161,9 +184,7 @@ void run_each_bgp_node(const void *arg, const struct announced *s,
 {
     const struct run *run = arg;
     const struct plan *p = run->state != NULL ? run->state->plan : NULL;
-    const char *key = run_service_name(s), *slash = strchr(key, '/');
-    CLEANUP(xfreep) char *namespace = xstrndup(key, (size_t)(slash - key));
-    int service = p != NULL ? plan_find(p, namespace, slash + 1) : -1;
+    const int service = p != NULL ? find_key(p, run_service_name(s)) : -1;
 
     for (size_t i = 0; service >= 0 && p->bgp[service].nodes != NULL && i < p->cfg->nodes.count;
          i++) {
@@ -408,15 +429,26 @@ static void tell_service(struct applying *a, size_t i)
     report_service(&a->report, i);
 }
 
-static const struct {
+static size_t due_services(const struct applying *a)
+{
+    return a->due_count;
+}
+
+static void put_due_service(struct applying *a, size_t i)
+{
+    put_service(a, a->due[i]);
+}
+
+static const struct step {
     size_t (*count)(const struct applying *a);
     void (*take)(struct applying *a, size_t i);
-} steps[] = {
+} plan_steps[] = {
     {services, put_service},          {replaced, settle},
     {old_services, drop_old_service}, {one, end_announcing},
     {old_warnings, tell_old_warning}, {warnings, tell_warning},
-    {services, tell_service},
+    {services, tell_service},         {},
 };
+static const struct step due_steps[] = {{due_services, put_due_service}, {replaced, settle}, {}};
 
 enum { SETTLING_STEP = 1, ANNOUNCING_STEPS = 4 };
 
@@ -434,11 +466,13 @@ static void plan_turn(struct applying *a)
 /* False at the end. */
 static bool go_on(struct applying *a)
 {
-    while (a->step < ARRAY_SIZE(steps) && a->at == steps[a->step].count(a)) {
+    const struct step *steps = a->due != NULL ? due_steps : plan_steps;
+
+    while (steps[a->step].count != NULL && a->at == steps[a->step].count(a)) {
         a->step++;
         a->at = 0;
     }
-    if (a->step == ARRAY_SIZE(steps))
+    if (steps[a->step].count == NULL)
         return false;
     steps[a->step].take(a, a->at++);
     return true;
@@ -463,6 +497,7 @@ static void on_work(void *arg)
 {
     struct applying *a = arg;
     struct run *run = a->run;
+    const bool is_new_plan = a->due == NULL;
 
     a->awaits_rules = false;
     if (!run_is_ending(run)) { /* else the process is ending */
@@ -470,25 +505,35 @@ static void on_work(void *arg)
             plan_turn(a);
             return;
         }
-        if (a->old == NULL || a->old->store != NULL)
+        if (is_new_plan && (a->old == NULL || a->old->store != NULL))
             end_reading(a);
     }
     applying_free(a);
     run->applying = NULL;
-    holdings_share(run);
+    if (is_new_plan)
+        holdings_share(run);
     run_go_on(run);
 }
 
 /* --- start and end --- */
 
-static void begin_announcing(struct applying *a)
+static struct applying *applying_new(struct run *run, const struct plan *old)
+{
+    struct applying *a = xcalloc(1, sizeof(*a));
+
+    a->run = run;
+    a->arena = arena_new();
+    a->report = (struct report){.run = run, .old = old, .new = run->state->plan, .keys = a->arena};
+    timer_init(&a->work, run->base, LOOP_PRIORITY_USUAL, on_work, a);
+    return a;
+}
+
+static void prepare_question(struct applying *a)
 {
     const struct plan *p = a->report.new;
     const char *node = a->run->options->node_name;
     int me = snapshot_node_index(p->cfg, node);
 
-    announcer_configure(a->run->announcer, p->cfg,
-                        store_find(a->run->state->store, OBJ_NODE, "", node));
     a->has_node = me >= 0;
     a->alive = me >= 0 ? decide_world_alive(&p->world, (size_t)me, a->arena) : p->world;
     a->question = (struct announce_question){
@@ -501,24 +546,37 @@ static void begin_announcing(struct applying *a)
 
 void run_apply(struct run *run, struct folder_state *old_take)
 {
-    struct applying *a = xcalloc(1, sizeof(*a));
+    struct applying *a = applying_new(run, old_take != NULL ? old_take->plan : NULL);
 
-    a->run = run;
     a->old = old_take;
-    a->arena = arena_new();
-    a->report = (struct report){
-        .run = run,
-        .old = old_take != NULL ? old_take->plan : NULL,
-        .new = run->state->plan,
-        .keys = a->arena,
-    };
     run->round++;
     run->applying = a;
+    map_done(&run->due);
     run_connections_follow(run, a->report.old);
-    begin_announcing(a);
+    announcer_configure(run->announcer, run->state->plan->cfg,
+                        store_find(run->state->store, OBJ_NODE, "", run->options->node_name));
+    prepare_question(a);
     a->awaits_rules = true;
-    timer_init(&a->work, run->base, LOOP_PRIORITY_USUAL, on_work, a);
     run_apply_on_rules(run);
+}
+
+void run_apply_due(struct run *run)
+{
+    struct applying *a;
+
+    if (run->due.count == 0)
+        return;
+    run->applying = a = applying_new(run, run->state->plan);
+    a->due = arena_calloc(a->arena, run->due.count, sizeof(*a->due));
+    MAP_EACH (&run->due, e) {
+        const int i = find_key(run->state->plan, ((const struct run_service *)e->value)->key);
+
+        if (i >= 0)
+            a->due[a->due_count++] = (size_t)i;
+    }
+    map_done(&run->due);
+    prepare_question(a);
+    timer_soon(&a->work);
 }
 
 void run_apply_on_rules(struct run *run)

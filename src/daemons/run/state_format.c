@@ -4,6 +4,7 @@
 #include "model/json_text.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,54 +23,52 @@ void state_sort_requests(struct label_set *requests)
 
 /* --- writing --- */
 
-static json_t *ip_json(struct ip ip, const struct ip_list *new_ips)
-{
-    return json_pack("{s:s, s:o*}", "ip", ip_format(ip).s, "new",
-                     ip_list_has(new_ips, ip) ? json_true() : NULL);
-}
-
-static json_t *services_json(const struct holdings *h, const struct ip_list *new_ips)
-{
-    json_t *services = json_object();
-
-    for (size_t i = 0; i < h->count; i++) {
-        json_t *ips = json_array();
-
-        for (size_t k = 0; k < h->items[i].count; k++)
-            json_array_append_new(ips, ip_json(h->items[i].addrs[k], new_ips));
-        json_object_set_new(services, h->items[i].service, ips);
-    }
-    return services;
-}
-
-static json_t *requests_json(const struct label_set *requests)
-{
-    json_t *all = json_object();
-
-    for (size_t i = 0; i < requests->count; i++)
-        json_object_set_new(all, requests->items[i].key, json_text(requests->items[i].value));
-    return all;
-}
-
 static int add_bytes(const char *bytes, size_t len, void *out)
 {
     text_add_n(out, bytes, len);
     return 0;
 }
 
+static void add_string(struct text *out, const char *before, const char *s)
+{
+    CLEANUP(json_decrefp) json_t *string = json_text(s);
+
+    text_add(out, before);
+    (void)json_dump_callback(string, add_bytes, out, JSON_ENCODE_ANY); /* add_bytes cannot fail */
+}
+
+static void add_services(struct text *out, const struct holdings *all, const struct saved_state *s)
+{
+    for (const struct holding *h = all->items; h < all->items + all->count; h++) {
+        add_string(out, h > all->items ? ",\n    " : "\n    ", h->service);
+        for (size_t k = 0; k < h->count; k++) {
+            text_add(out, k == 0 ? ": [{\"ip\": \"" : ", {\"ip\": \"");
+            text_add(out, ip_format(h->addrs[k]).s);
+            text_add(out, ip_list_has(&s->new_ips, h->addrs[k]) ? "\", \"new\": true}" : "\"}");
+        }
+        text_add(out, "]");
+    }
+}
+
+/* A tree of JSON values would take longer to build and print than a plan takes. */
 void state_format(struct text *out, const struct saved_state *s)
 {
     const struct remembered *r = &s->remembered;
-    json_t *root = json_pack(
-        "{s:i, s:o, s:o, s:I, s:o, s:o}", "version", VERSION, "manifests", json_text(s->manifests),
-        "lbClass", json_text(s->lb_class), "revision", (json_int_t)r->revision, "services",
-        services_json(&r->assigned, &s->new_ips), "requests", requests_json(&r->requests));
 
+    text_printf(out, "{\n  \"version\": %d", VERSION);
+    add_string(out, ",\n  \"manifests\": ", s->manifests);
+    add_string(out, ",\n  \"lbClass\": ", s->lb_class);
+    text_printf(out, ",\n  \"revision\": %" PRIu32 ",\n  \"services\": {", r->revision);
+    add_services(out, &r->assigned, s);
     if (s->absent.count > 0)
-        json_object_set_new(root, "absent", services_json(&s->absent, &s->new_ips));
-    (void)json_dump_callback(root, add_bytes, out, JSON_INDENT(2)); /* add_bytes cannot fail */
-    text_add(out, "\n");
-    json_decref(root);
+        text_add(out, "\n  },\n  \"absent\": {");
+    add_services(out, &s->absent, s);
+    text_add(out, "\n  },\n  \"requests\": {");
+    for (size_t i = 0; i < r->requests.count; i++) {
+        add_string(out, i > 0 ? ",\n    " : "\n    ", r->requests.items[i].key);
+        add_string(out, ": ", r->requests.items[i].value);
+    }
+    text_add(out, "\n  }\n}\n");
 }
 
 /* --- reading --- */

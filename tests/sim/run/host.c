@@ -208,7 +208,7 @@ void announcer_know(const struct announcer *, const char *, struct decide_node *
 
 bool run_announces(const struct run *run, const char *service)
 {
-    return host_of(run)->announces[service[sizeof("default/s") - 1] - '0'];
+    return run->applying == NULL && host_of(run)->announces[service[sizeof("default/s") - 1] - '0'];
 }
 
 static bool is_elected(const struct host *h, int ip)
@@ -304,6 +304,10 @@ void run_endpoints_know(const struct run_endpoints *e, struct store *, const str
 }
 
 /* --- what the hosts do not simulate --- */
+
+void run_apply_due(struct run *)
+{
+}
 
 void run_endpoints_follow(struct run_endpoints *, struct store *)
 {
