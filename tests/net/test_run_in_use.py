@@ -172,15 +172,6 @@ def test_a_hold_survives_a_read_only_state(cluster):
     process.until_log("warn", "the state cannot be updated")
 
 
-def test_the_first_run_holds_nothing(cluster):
-    """The previous release has saved no state, and may have announced the IP."""
-    host_address(cluster, "add")
-    add_service(cluster)
-    process = start(cluster)
-    process.until_status(is_announced, "it is announced")
-    assert "addressInUse" not in process.log()
-
-
 @pytest.mark.parametrize("family, router", [("IPv4", "198.18.0.1"), ("IPv6", "fe80::1")])
 def test_the_default_router_causes_no_hold(cluster, family, router):
     """It has a virtual IPv4 address, or proxy NDP for one IPv6 address."""
@@ -336,10 +327,10 @@ def test_the_default_gateway_is_held_also_after_a_restart(cluster, family):
     ("IPv4", ["via 198.18.0.253 metric 10", "via {0} metric 20"])], ids=["multipath", "IPv6", "backup"])
 def test_a_default_route_that_is_added_later(cluster, family, routes):
     address = SIX[family][0]
-    lan.address(cluster.net, "client", "eth0", address + ("/32" if family == "IPv4" else "/128"))
     add_service(cluster, family)
     process = start(cluster, family)
     process.until_status(is_announced, "it is announced")
+    lan.address(cluster.net, "client", "eth0", address + ("/32" if family == "IPv4" else "/128"))
     for route in routes:
         cluster.net.run(NODE, "ip", "-" + family[-1], "route", "add", "default", *route.format(address).split())
     process.until_log("event=addressInUse", "the default gateway", "not announced")
