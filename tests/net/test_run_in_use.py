@@ -172,6 +172,49 @@ def test_a_hold_survives_a_read_only_state(cluster):
     process.until_log("warn", "the state cannot be updated")
 
 
+@pytest.mark.parametrize("family", SIX)
+def test_the_first_start_holds_a_requested_ip(cluster, family):
+    host_address(cluster, "add", family)
+    add_service(cluster, family)
+    until_held(start(cluster, family))
+
+
+def test_the_vip_of_the_control_plane_is_never_held(cluster):
+    host_address(cluster, "add")
+    objects = service("control-plane", loadBalancerIP=VIP), endpoints("control-plane", [NODE])
+    for each in objects:
+        each["metadata"]["namespace"] = "kube-system"
+    cluster.folder.put("vip.yaml", *objects)
+    process = start(cluster)
+    process.until_status(is_announced, "it is announced")
+    assert "addressInUse" not in process.log()
+
+
+@pytest.mark.parametrize("family", SIX)
+@pytest.mark.parametrize("end", ["address", "warn"])
+def test_a_hold_survives_a_start_without_an_address(cluster, family, end):
+    """As in a boot with DHCP. A second Service shows when the first one would have been announced."""
+    process = start(cluster, family)
+    host_address(cluster, "add", family)
+    add_service(cluster, family)
+    until_held(process)
+    cluster.processes.pop(NODE).stop()
+    cluster.net.run(NODE, "ip", "addr", "flush", "dev", "eth0", "scope", "global")
+    cluster.folder.put("zzz.yaml", service("zzz", *SIX[family][2]), endpoints("zzz", [NODE]))
+    cluster.start(NODE)
+    process = cluster.processes[NODE]
+    process.until_log("serviceAnnounced", "default/zzz")
+    assert SIX[family][0] not in [a["address"] for a in process.status()["announcing"]]
+    if end == "address":
+        lan.address(cluster.net, NODE, "eth0", SIX[family][1])
+        process.until_log("event=addressInUse", f"ip={SIX[family][0]}", "not announced")
+    else:
+        made = pool("home", SIX[family][0] + ("/29" if family == "IPv4" else "/125"))
+        made["metadata"]["annotations"] = {"steellb.io/in-use": "warn"}
+        cluster.folder.put("cluster.yaml", made, l2_advertisement())
+        process.until_log("serviceAnnounced", "default/web")
+
+
 @pytest.mark.parametrize("family, router", [("IPv4", "198.18.0.1"), ("IPv6", "fe80::1")])
 def test_the_default_router_causes_no_hold(cluster, family, router):
     """It has a virtual IPv4 address, or proxy NDP for one IPv6 address."""

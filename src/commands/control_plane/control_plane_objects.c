@@ -9,8 +9,8 @@
 
 #include <string.h>
 
-#define NAME "control-plane"
-#define SERVICE_NAMESPACE "kube-system"
+#define NAME CONTROL_PLANE_NAME
+#define SERVICE_NAMESPACE CONTROL_PLANE_NAMESPACE
 #define SOCKET_FOLDER "/run/steellb"
 #define TALOS_FOLDER "/var/lib/steellb" /* Talos writes files below /var only */
 #define SYSTEM_NODE_CRITICAL 2000001000 /* value of that PriorityClass */

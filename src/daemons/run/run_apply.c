@@ -123,7 +123,8 @@ void run_on_no_interface(void *arg, struct announced *announced, struct ip ip)
 void run_on_monitor_change(void *arg, struct announced *announced,
                            const struct monitor_change *change)
 {
-    (void)arg;
+    if (change->kind == MONITOR_IN_USE)
+        run_memory_hold(((const struct run *)arg)->memory, change->ip);
     monitor_log(run_service_name(announced), change);
 }
 
@@ -223,16 +224,21 @@ static uint32_t node_id_before(const struct applying *a, const struct object *se
     return owner != NULL ? moves_node_id(owner, old->services[i].addrs[0]) : 0;
 }
 
+/* A migration needs the VIP of the control plane while the old software still answers for it. */
 static void put_new_ips(const struct run *run, struct run_service *s,
                         const struct decide_service *of)
 {
     CLEANUP(ip_list_done) struct ip_list new_ips = {0};
 
     for (size_t i = 0; i < of->addr_count; i++) {
+        if (str_eq(s->key, CONTROL_PLANE_NAMESPACE "/" CONTROL_PLANE_NAME))
+            run_memory_establish(run->memory, of->addrs[i]);
         if (!run_memory_is_new(run->memory, of->addrs[i]))
             continue;
         ip_list_add(&new_ips, of->addrs[i]);
         announcer_add_new(run->announcer, &s->announced, of->addrs[i]);
+        if (run_memory_was_held(run->memory, of->addrs[i]))
+            announcer_resume_hold(&s->announced, of->addrs[i]);
     }
     ip_list_sort(&new_ips);
     announcer_limit_new(run->announcer, &s->announced, &new_ips);

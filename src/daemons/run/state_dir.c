@@ -106,13 +106,12 @@ int state_dir_read(struct saved_state *ret, const struct state_dir *d, struct ar
     return read_state(ret, d->path, a, err);
 }
 
-int state_dir_write(const struct state_dir *d, const struct remembered *r,
-                    const struct holdings *absent, const struct ip_list *new_ips, struct err *err)
+int state_dir_write(const struct state_dir *d, const struct saved_state *s, struct err *err)
 {
     CLEANUP(text_done) struct text bytes = {0};
     int result;
 
-    state_format(&bytes, &(struct saved_state){d->manifests, d->lb_class, *r, *absent, *new_ips});
+    state_format(&bytes, s);
     result = file_replace(d->fd, FILE_NAME, &bytes);
     if (result < 0)
         return err_set(err, result, "%s/" FILE_NAME ": %s", d->path, strerror(-result));

@@ -24,8 +24,7 @@ NODISCARD int state_dir_open(struct state_dir *ret, const struct run_options *o,
 /* The result lives in `a`. Returns -ENOENT if nothing was saved. */
 NODISCARD int state_dir_read(struct saved_state *ret, const struct state_dir *d, struct arena *a,
                              struct err *err);
-NODISCARD int state_dir_write(const struct state_dir *d, const struct remembered *r,
-                              const struct holdings *absent, const struct ip_list *new_ips,
+NODISCARD int state_dir_write(const struct state_dir *d, const struct saved_state *s,
                               struct err *err);
 
 /* Reads what any process on this machine has saved for the manifests of `o`, and changes nothing.

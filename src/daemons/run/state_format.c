@@ -44,7 +44,12 @@ static void add_services(struct text *out, const struct holdings *all, const str
         for (size_t k = 0; k < h->count; k++) {
             text_add(out, k == 0 ? ": [{\"ip\": \"" : ", {\"ip\": \"");
             text_add(out, ip_format(h->addrs[k]).s);
-            text_add(out, ip_list_has(&s->new_ips, h->addrs[k]) ? "\", \"new\": true}" : "\"}");
+            text_add(out, "\"");
+            if (ip_list_has(&s->new_ips, h->addrs[k]))
+                text_add(out, ip_list_has(&s->held_ips, h->addrs[k])
+                                  ? ", \"new\": true, \"held\": true"
+                                  : ", \"new\": true");
+            text_add(out, "}");
         }
         text_add(out, "]");
     }
@@ -105,7 +110,7 @@ static bool read_services(struct holdings *ret, json_t *services, uint32_t revis
 }
 
 /* Call it after read_services has accepted them. */
-static void add_new_ips(struct ip_list *all, json_t *services)
+static void add_marked_ips(struct ip_list *all, json_t *services, const char *mark)
 {
     const char *name;
     json_t *ips;
@@ -116,19 +121,19 @@ static void add_new_ips(struct ip_list *all, json_t *services)
         for (size_t i = 0; i < json_array_size(ips); i++) {
             const json_t *entry = json_array_get(ips, i);
 
-            if (json_is_true(json_object_get(entry, "new")) &&
+            if (json_is_true(json_object_get(entry, mark)) &&
                 ip_parse(&ip, json_member_text(entry, "ip")))
                 ip_list_add(all, ip);
         }
     }
 }
 
-static struct ip_list read_new_ips(const json_t *root, struct arena *a)
+static struct ip_list read_marked_ips(const json_t *root, const char *mark, struct arena *a)
 {
     CLEANUP(ip_list_done) struct ip_list all = {0};
 
-    add_new_ips(&all, json_object_get(root, "services"));
-    add_new_ips(&all, json_object_get(root, "absent"));
+    add_marked_ips(&all, json_object_get(root, "services"), mark);
+    add_marked_ips(&all, json_object_get(root, "absent"), mark);
     ip_list_sort(&all);
     return (struct ip_list){
         .items = all.count > 0 ? arena_memdup(a, all.items, all.count * sizeof(*all.items)) : NULL,
@@ -172,7 +177,8 @@ int state_parse(struct saved_state *ret, const struct text *bytes, struct arena 
         !read_requests(&s.remembered.requests, json_object_get(root, "requests"), a))
         return err_set(err, -EBADMSG, "the file is damaged");
     s.remembered.revision = revision;
-    s.new_ips = read_new_ips(root, a);
+    s.new_ips = read_marked_ips(root, "new", a);
+    s.held_ips = read_marked_ips(root, "held", a);
     *ret = s;
     return 0;
 }

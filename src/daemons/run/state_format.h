@@ -4,7 +4,7 @@
  *
  *     {"version": 1, "manifests": "/etc/steellb", "lbClass": "", "revision": 7,
  *      "services": {"default/web": [{"ip": "192.0.2.10"}, {"ip": "2001:db8::a", "new": true}]},
- *      "absent": {"default/late": [{"ip": "192.0.2.11"}]},
+ *      "absent": {"default/late": [{"ip": "192.0.2.11", "new": true, "held": true}]},
  *      "requests": {"default/api": "192.0.2.10"}}
  *
  * A reader ignores members that it does not know, so a new fact about an IP is a new member beside
@@ -21,8 +21,9 @@ struct saved_state {
     const char *manifests; /* the absolute path of their directory */
     const char *lb_class;
     struct remembered remembered;
-    struct holdings absent; /* see absent.h; the file has the member only if there are any */
-    struct ip_list new_ips; /* that no node has announced yet; sorted, and not owned */
+    struct holdings absent;  /* see absent.h; the file has the member only if there are any */
+    struct ip_list new_ips;  /* that no node has announced yet; sorted, and not owned */
+    struct ip_list held_ips; /* likewise: those for which this node has found another host */
 };
 
 /* Brings the requests into the order of a label_set. */

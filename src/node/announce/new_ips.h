@@ -23,6 +23,7 @@ struct new_ip {
     unsigned ticks;   /* since that node was elected */
     bool was_held;    /* this node has found another host, or the elected node has waited */
     bool has_host;    /* the same, but the elected node has said that it waits for a host */
+    bool is_resumed;  /* an earlier process on this node has found another host */
     bool has_withheld_route;
 };
 

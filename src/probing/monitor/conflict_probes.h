@@ -57,6 +57,10 @@ void conflict_probes_on_claim(struct conflict_probes *c, struct ip gateway,
  */
 enum conflict_state conflict_probes_look(struct conflict_probes *c, const void *holder,
                                          struct ip ip);
+/* The same for an address that was held before this process started. The state is CONFLICT_PROBING
+ * until the node has an address in that network again, as after a boot with DHCP. */
+enum conflict_state conflict_probes_resume(struct conflict_probes *c, const void *holder,
+                                           struct ip ip);
 /* Stops the holder's probes. Call it once its addresses are announced, or no longer wanted. */
 void conflict_probes_forget(struct conflict_probes *c, const void *holder);
 /* The same for one address. Returns whether it had a probe. */

@@ -100,15 +100,14 @@ int state_dir_read(struct saved_state *ret, const struct state_dir *d, struct ar
     return h->saved.len > 0 ? state_parse(ret, &h->saved, a, err) : -ENOENT;
 }
 
-int state_dir_write(const struct state_dir *d, const struct remembered *r,
-                    const struct holdings *absent, const struct ip_list *new_ips, struct err *)
+int state_dir_write(const struct state_dir *d, const struct saved_state *s, struct err *)
 {
     struct host *h = host_of(d->manifests);
 
     if (!h->is_up) /* it has crashed meanwhile */
         return 0;
     text_done(&h->saved);
-    state_format(&h->saved, &(struct saved_state){d->manifests, "", *r, *absent, *new_ips});
+    state_format(&h->saved, s);
     return 0;
 }
 
