@@ -80,14 +80,6 @@ void run_services_done(struct run *run)
     map_done(&run->due);
 }
 
-bool run_announces(const struct run *run, const char *service)
-{
-    const struct run_service *s = map_find_str(&run->services, service);
-
-    return s != NULL && s->announced.protocols != 0 &&
-           (run->applying == NULL || run->applying->due != NULL);
-}
-
 void run_on_again_one(void *arg, struct announced *announced)
 {
     struct run_service *s = (void *)announced; /* its first member */
@@ -503,7 +495,7 @@ static void on_work(void *arg)
 {
     struct applying *a = arg;
     struct run *run = a->run;
-    const bool is_new_plan = a->due == NULL;
+    const bool is_new_plan = run->is_applying_plan;
 
     a->awaits_rules = false;
     if (!run_is_ending(run)) { /* else the process is ending */
@@ -516,6 +508,7 @@ static void on_work(void *arg)
     }
     applying_free(a);
     run->applying = NULL;
+    run->is_applying_plan = false;
     if (is_new_plan)
         holdings_share(run);
     run_go_on(run);
@@ -557,6 +550,7 @@ void run_apply(struct run *run, struct folder_state *old_take)
     a->old = old_take;
     run->round++;
     run->applying = a;
+    run->is_applying_plan = true;
     map_done(&run->due);
     run_connections_follow(run, a->report.old);
     announcer_configure(run->announcer, run->state->plan->cfg,

@@ -205,9 +205,19 @@ void announcer_know(const struct announcer *, const char *, struct decide_node *
 {
 }
 
-bool run_announces(const struct run *run, const char *service)
+static void set_announced(struct host *h, size_t service, bool is_announced)
 {
-    return run->applying == NULL && host_of(run)->announces[service[sizeof("default/s") - 1] - '0'];
+    static struct run_service announced = {.announced.protocols = 1};
+    static const char *const keys[SERVICES_MAX] = {"default/s0", "default/s1", "default/s2",
+                                                   "default/s3", "default/s4", "default/s5",
+                                                   "default/s6", "default/s7"};
+
+    h->announces[service] = is_announced;
+    h->probes_until[service] = (struct mono){0};
+    if (is_announced)
+        (void)map_put_str(&h->run.services, keys[service], &announced);
+    else
+        (void)map_del_str(&h->run.services, keys[service]);
 }
 
 static bool is_elected(const struct host *h, int ip)
@@ -231,7 +241,7 @@ static bool is_elected(const struct host *h, int ip)
 static void begin_announcing(struct host *h, size_t service)
 {
     trace("%s announces s%zu at %d", h->name, service, h->ips[service]);
-    h->announces[service] = true;
+    set_announced(h, service, true);
     for (struct host *peer = world.hosts; peer < world.hosts + world.host_count; peer++) {
         if (peer == h || can_talk(h, peer))
             run_memory_establish(peer->run.memory, ip_numbered(h->ips[service]));
@@ -245,8 +255,7 @@ static void announce(void *host)
     for (size_t i = 0; i < SERVICES_MAX; i++) {
         if (h->ips[i] == NO_IP || !h->folder.services[i].has_endpoints ||
             !is_elected(h, h->ips[i])) {
-            h->announces[i] = false;
-            h->probes_until[i] = (struct mono){0};
+            set_announced(h, i, false);
         } else if (h->announces[i]) {
             continue;
         } else if (!world.probes_new_ips || mono_is_due(h->probes_until[i], mono_now()) ||
@@ -270,13 +279,13 @@ static void end_applying(void *host)
             continue;
         trace("%s gives s%zu the IP %d", h->name, i, ip);
         h->ips[i] = ip;
-        h->announces[i] = false;
-        h->probes_until[i] = (struct mono){0};
+        set_announced(h, i, false);
     }
     h->alive = h->planned_alive;
     judge_plan(h);
     announce(h);
     h->run.applying = NULL;
+    h->run.is_applying_plan = false;
     holdings_share(&h->run);
     run_go_on(&h->run);
 }
@@ -288,6 +297,7 @@ void run_apply(struct run *run, struct folder_state *old_take)
     if (old_take != NULL)
         run_free_state(run, old_take);
     run->applying = (struct applying *)h;
+    run->is_applying_plan = true;
     event_after(MS(any_between(1, 5)), h, end_applying, h);
 }
 
@@ -406,7 +416,8 @@ void host_crash(struct host *h)
     text_done(&h->shared);
     for (size_t i = 0; i < SERVICES_MAX; i++) {
         h->ips[i] = NO_IP;
-        h->announces[i] = false;
+        set_announced(h, i, false);
     }
+    map_done(&h->run.services);
     on_members();
 }
