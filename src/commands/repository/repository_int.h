@@ -208,6 +208,12 @@ int repository_find_folder(const struct repository *r, const char *real);
 /* The same path in two checkouts. */
 const char *repository_below_root(const struct repository *r, const char *path);
 
+/* --- repository_namespace.c --- */
+
+/* Keeps the default, unless all objects of MetalLB that name a namespace name others: then the most
+ * frequent one. */
+void repository_find_namespace(struct manifest *m);
+
 /* --- repository_nulls.c --- */
 
 void repository_note_nulls(struct repository *r);
