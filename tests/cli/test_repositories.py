@@ -72,7 +72,7 @@ def test_flux(steellb):
     ]
     assert warnings(plan) == [
         "1 file without a Kubernetes object was skipped (flux/infrastructure/metallb/values.yaml)",
-        "4 documents of other kinds were ignored (Deployment, Kustomization, GitRepository)",
+        "3 documents of other kinds were ignored (Kustomization, GitRepository)",
         "the files do not contain its password: Secret router is assumed to exist",
     ]
 

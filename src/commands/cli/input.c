@@ -9,6 +9,7 @@
 #include "plan/assume.h"
 #include "plan/slice_rewrite.h"
 #include "repository/unrendered_plan.h"
+#include "repository/workloads.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -213,13 +214,29 @@ static void evaluate_files(struct input *in, const struct plan_options *options,
     in->plan = plan_new(in->manifest.store, &how, &in->manifest.faults, &in->manifest.warnings);
 }
 
+/* `cluster` is NULL if `old` comes from files. */
+static void predict_endpoints(struct manifest *m, const struct manifest *old,
+                              const struct pod_source *cluster)
+{
+    struct workload_change change = {m, old};
+    const struct pod_source workloads = {workloads_read_pods, &change};
+    const size_t count = slices_rewrite(m->store, old->store, cluster, &workloads, &m->warnings);
+
+    if (count > 0)
+        fault_add(&m->assumed, NULL, "%zu %s", count,
+                  count == 1 ? "Service has the ready Pods of its workload"
+                             : "Services have the ready Pods of their workloads");
+    if (cluster != NULL)
+        workloads_check_cluster(m, cluster);
+}
+
 void input_evaluate_files(struct input *in, struct input *old, const struct plan_options *options)
 {
     struct manifest *m = &in->manifest;
 
     if (old != NULL) {
         assume_updates(m->store, old->manifest.store);
-        slices_rewrite(m->store, old->manifest.store, NULL, &m->warnings);
+        predict_endpoints(m, &old->manifest, NULL);
     }
     assume_cluster(m->store, old != NULL ? old->manifest.store : NULL, &m->assumed);
     assume_secrets(m, report_secret);
@@ -307,8 +324,8 @@ int input_read_over(struct input *ret, const struct input *below,
     complete_services(&in.manifest, below->manifest.store);
     assume_updates(in.manifest.store, below->manifest.store);
     store_lay_over(in.manifest.store, below->manifest.store);
-    slices_rewrite(in.manifest.store, below->manifest.store,
-                   &(struct pod_source){input_live_read_pods, &live}, &in.manifest.warnings);
+    predict_endpoints(&in.manifest, &below->manifest,
+                      &(struct pod_source){input_live_read_pods, &live});
     evaluate_over(&in, below->manifest.store, options);
     *ret = TAKE_STRUCT(in);
     return 0;

@@ -4,8 +4,10 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "repository/kustomize_limits.h"
+#include "repository/ours.h"
 #include "repository/patch_scope.h"
 #include "repository/repository_int.h"
+#include "repository/workloads.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -128,22 +130,31 @@ json_t *kustomize_merge(const json_t *under, const json_t *over)
     return merged;
 }
 
-/* Kustomize creates the selector of a Service that has none. */
-static void complete_selector(const struct kustomization *k, json_t *spec)
+/* Kustomize creates a selector, or the labels of a Pod template, if there are none. */
+static void complete_labels(const struct kustomization *k, json_t *parent, const char *key)
 {
     const json_t *labels = json_object_get(k->json, "labels");
-    json_t *own = json_object_get(spec, "selector");
-    CLEANUP(json_decrefp) json_t *selector = json_is_object(own) ? json_copy(own) : json_object();
+    json_t *own = json_object_get(parent, key);
+    CLEANUP(json_decrefp) json_t *all = json_is_object(own) ? json_copy(own) : json_object();
 
     for (size_t i = 0; i < json_array_size(labels); i++) {
         const json_t *item = json_array_get(labels, i);
 
-        if (json_is_true(json_object_get(item, "includeSelectors")))
-            (void)json_object_update(selector, json_object_get(item, "pairs"));
+        if (json_is_true(json_object_get(item, "includeSelectors")) ||
+            (str_eq(key, "labels") && json_is_true(json_object_get(item, "includeTemplates"))))
+            (void)json_object_update(all, json_object_get(item, "pairs"));
     }
-    (void)json_object_update(selector, json_object_get(k->json, "commonLabels"));
-    if (json_object_size(selector) > 0 && (json_is_object(own) || own == NULL || json_is_null(own)))
-        (void)json_object_set(spec, "selector", selector);
+    (void)json_object_update(all, json_object_get(k->json, "commonLabels"));
+    if (json_object_size(all) > 0 && (json_is_object(own) || own == NULL || json_is_null(own)))
+        (void)json_object_set(parent, key, all);
+}
+
+static void complete_workload(const struct kustomization *k, json_t *spec, json_t *template)
+{
+    if (json_object_get(template, "metadata") == NULL)
+        (void)json_object_set_new(template, "metadata", json_object());
+    complete_labels(k, json_object_get(spec, "selector"), "matchLabels");
+    complete_labels(k, json_object_get(template, "metadata"), "labels");
 }
 
 json_t *kustomize_complete(const struct kustomization *k, const json_t *object)
@@ -157,7 +168,9 @@ json_t *kustomize_complete(const struct kustomization *k, const json_t *object)
     (void)json_object_set_new(metadata, "name", json_string(name)); /* it was UTF-8 */
     (void)json_object_set_new(changed, "metadata", metadata);
     if (manifest_is_core(changed, OBJ_SERVICE))
-        complete_selector(k, json_object_get(changed, "spec"));
+        complete_labels(k, json_object_get(changed, "spec"), "selector");
+    else if (workloads_template(changed) != NULL)
+        complete_workload(k, json_object_get(changed, "spec"), workloads_template(changed));
     return changed;
 }
 
@@ -320,9 +333,7 @@ static const char *name_of(const json_t *doc)
     return json_member_text(json_object_get(doc, "metadata"), "name");
 }
 
-/* Neither a patch nor an object that gets its namespace from kustomization.yaml needs to have
- * one. */
-static bool is_same_object(const json_t *a, const json_t *b)
+bool kustomize_is_same_object(const json_t *a, const json_t *b)
 {
     const char *x = json_member_text(json_object_get(a, "metadata"), "namespace");
     const char *y = json_member_text(json_object_get(b, "metadata"), "namespace");
@@ -334,7 +345,7 @@ static bool is_same_object(const json_t *a, const json_t *b)
 static bool is_patched_by(const struct document *patch, const json_t *object)
 {
     return patch->target != NULL ? kustomize_targets(patch->target, object)
-                                 : is_same_object(patch->json, object);
+                                 : kustomize_is_same_object(patch->json, object);
 }
 
 static void remove_at(struct built *b, size_t i)
@@ -428,7 +439,7 @@ static void complete_all(struct built *b, size_t from, const struct kustomizatio
 static bool lay_over(struct built *b, size_t from, size_t until, const struct document *own)
 {
     for (size_t i = from; i < until; i++) {
-        if (!is_same_object(b->items[i].json, own->json))
+        if (!kustomize_is_same_object(b->items[i].json, own->json))
             continue;
         replace_json(&b->items[i], kustomize_merge(b->items[i].json, own->json));
         b->items[i].file = own->file;
@@ -501,12 +512,13 @@ static void build_deployed(struct built *b, struct repository *r, int folder)
 }
 
 /* Returns a list for each folder, in the order of the documents. */
-static const struct document_link **documents_by_folder(const struct repository *r, struct arena *a)
+static const struct document_link **
+documents_by_folder(const struct repository *r, const struct document_list *all, struct arena *a)
 {
     const struct document_link **first = arena_calloc(a, r->folder_count, sizeof(void *));
 
-    for (size_t i = r->document_count; i-- > 0;) {
-        const struct document *d = &r->documents[i];
+    for (size_t i = all->count; i-- > 0;) {
+        const struct document *d = &all->items[i];
         struct document_link *link;
 
         if (d->folder == NO_FOLDER)
@@ -523,7 +535,8 @@ struct document_list repository_build(struct manifest *m)
     struct repository *r = m->repository;
     const struct document_list originals = {r->documents, r->document_count, r->document_cap};
     CLEANUP(arena_freep) struct arena *scratch = arena_new();
-    struct built b = {.by_folder = documents_by_folder(r, scratch), .warnings = &m->warnings};
+    struct built b = {.by_folder = documents_by_folder(r, &originals, scratch),
+                      .warnings = &m->warnings};
 
     for (size_t i = 0; i < r->document_count; i++) {
         const json_t *spec = json_object_get(r->documents[i].json, "spec");
@@ -543,10 +556,41 @@ struct document_list repository_build(struct manifest *m)
     return originals;
 }
 
+/* A feature that is unsupported only for workloads is no reason to refuse an overlay. */
+void repository_build_apart(struct repository *r, const struct document_list *originals)
+{
+    CLEANUP(document_list_done) struct document_list input = {0};
+    CLEANUP(fault_list_done) struct fault_list unused = {0};
+    CLEANUP(arena_freep) struct arena *scratch = arena_new();
+    struct built b = {.warnings = &unused};
+
+    for (size_t i = 0; i < r->workloads.count; i++)
+        document_list_add(&input, r->workloads.items[i]);
+    for (size_t i = 0; i < r->unresolved.count; i++) {
+        if (ours_is_load_balancer_service(r->unresolved.items[i].json))
+            document_list_add(&input, r->unresolved.items[i]);
+    }
+    if (input.count == 0)
+        return;
+    for (size_t i = 0; i < input.count; i++) {
+        if (input.items[i].folder == NO_FOLDER)
+            built_add(&b, &input.items[i]);
+    }
+    for (size_t i = 0; i < originals->count; i++) {
+        if (originals->items[i].is_patch)
+            document_list_add(&input, originals->items[i]);
+    }
+    b.by_folder = documents_by_folder(r, &input, scratch);
+    for (size_t i = 0; i < r->folder_count; i++) {
+        if (!r->folders[i].is_below)
+            build(&b, r, (int)i, 0);
+    }
+    r->built_apart = (struct document_list){b.items, b.count, b.cap};
+}
+
 /* --- several definitions --- */
 
-/* The namespace of an object, also if the document has none. */
-static const char *namespace_for(const struct manifest *m, const json_t *doc)
+const char *repository_namespace_for(const struct manifest *m, const json_t *doc)
 {
     const char *given = json_member_text(json_object_get(doc, "metadata"), "namespace");
 
@@ -624,8 +668,8 @@ static void warn_choice(struct manifest *m, const struct choice *c)
     if (c->count > m->definitions)
         m->definitions = c->count;
     if (other != NULL)
-        fault_add_named(&m->warnings, json_member_text(d->json, "kind"), namespace_for(m, d->json),
-                        name_of(d->json),
+        fault_add_named(&m->warnings, json_member_text(d->json, "kind"),
+                        repository_namespace_for(m, d->json), name_of(d->json),
                         "%s:%u is used, and %s:%u defines it differently; if that is for another "
                         "cluster, name the folder of one",
                         d->file, d->line, other->file, other->line);
@@ -639,7 +683,7 @@ void repository_choose(struct manifest *m)
     for (size_t i = 0; i < r->document_count; i++) {
         struct document *d = &r->documents[i];
         const char *key = arena_printf(r->arena, "%s %s/%s%s", json_member_text(d->json, "kind"),
-                                       namespace_for(m, d->json), name_of(d->json),
+                                       repository_namespace_for(m, d->json), name_of(d->json),
                                        is_pinned(d->json) ? " pinned" : "");
         struct choice *c = map_find_str(&choices, key);
 

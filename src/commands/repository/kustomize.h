@@ -39,8 +39,8 @@ json_t *kustomize_merge(const json_t *under, const json_t *over);
  * invalid path or another operation. */
 json_t *kustomize_apply(const json_t *object, const json_t *operations);
 
-/* Adds the common metadata of `k` to an object, and to the selector of a Service. Returns a new
- * value. */
+/* Adds the common metadata of `k` to an object, and to its selector and Pod template. Returns a
+ * new value. */
 json_t *kustomize_complete(const struct kustomization *k, const json_t *object);
 
 /* Does the target of a patch select the object? */

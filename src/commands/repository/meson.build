@@ -35,6 +35,7 @@ lib_repository = static_library('repository',
     'unrelated.c',
     'unrendered_list.c',
     'unrendered_plan.c',
+    'workloads.c',
   ),
   dependencies: [plan, manifest])
 repository = declare_dependency(link_with: lib_repository, dependencies: [plan, manifest])

@@ -203,6 +203,12 @@ void ours_add_namespace(struct ours *all, const struct document *d, const char *
         put(all, d->json, &n->object);
 }
 
+/* It does not count as needed, because its variables and patches mostly set images. */
+void ours_add_workload(struct ours *all, const struct document *d, const struct document *service)
+{
+    add(all, d)->service = service->source;
+}
+
 static bool is_selectorless(const json_t *doc)
 {
     return ours_is_load_balancer_service(doc) &&

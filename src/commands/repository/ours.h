@@ -48,6 +48,9 @@ void ours_note_namespace(struct ours *all, const char *name, const struct our_ob
 /* Makes a Namespace ours if it contains one of our objects. `name` is its name in the cluster. */
 void ours_add_namespace(struct ours *all, const struct document *d, const char *name);
 
+/* Both documents are results of the build. */
+void ours_add_workload(struct ours *all, const struct document *d, const struct document *service);
+
 /* `doc` is a document before or after the build, or an unresolved one. NULL if it is not ours. */
 const struct our_object *ours_find(const struct ours *all, const json_t *doc);
 

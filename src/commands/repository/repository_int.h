@@ -42,6 +42,10 @@ struct document_list {
     size_t count, cap;
 };
 
+/* Adds a copy of the document, with a new reference to its JSON. */
+void document_list_add(struct document_list *list, struct document d);
+void document_list_done(struct document_list *list);
+
 struct repository {
     struct arena *arena; /* of all strings */
     bool finds_namespace;
@@ -79,6 +83,9 @@ struct repository {
      * or an operator makes a Secret from them. */
     struct document_list unresolved;
     struct document_list namespaces; /* with the patches that remove one; only with `compares` */
+    /* See repository/workloads.h. The first list has them as they are written. The second has the
+     * result of Kustomize for them, and for the LoadBalancer Services in `unresolved`. */
+    struct document_list workloads, built_apart;
 
     /* The current input. */
     const char *root; /* the folder that the user named, or NULL */
@@ -94,6 +101,13 @@ NODISCARD int repository_load_file(struct manifest *m, const char *path, struct 
  * The caller owns the result, which has the former ones. The `source` of a document borrows from
  * it. */
 struct document_list repository_build(struct manifest *m);
+/* Sets `built_apart`. The patches are among the `originals`, which the function above returns. */
+void repository_build_apart(struct repository *r, const struct document_list *originals);
+/* Neither a patch nor an object that gets its namespace from kustomization.yaml needs to have
+ * one. */
+bool kustomize_is_same_object(const json_t *a, const json_t *b);
+/* The namespace of an object, also if the document has none. */
+const char *repository_namespace_for(const struct manifest *m, const json_t *doc);
 /* Selects one of several definitions of an object, unless they are a fault. */
 void repository_choose(struct manifest *m);
 
@@ -153,6 +167,11 @@ void repository_keep_unresolved(struct repository *r, json_t *doc, const char *f
 struct ours;
 /* After repository_build: notes what the decoded objects do not show, such as a hook. */
 void repository_note_built(struct repository *r, const struct ours *ours);
+
+/* --- workloads.c --- */
+
+/* Notes which Services have a workload, and adds those workloads to `ours`. */
+void repository_note_workloads(const struct manifest *m, struct ours *ours);
 
 /* --- repository_secrets.c --- */
 

@@ -20,13 +20,11 @@
 
 static void keep(struct repository *r, struct document_list *list, json_t *doc, const char *file)
 {
-    list->items = array_grow(list->items, &list->cap, list->count + 1, sizeof(*list->items));
-    list->items[list->count++] =
-        (struct document){.json = json_incref(doc),
+    document_list_add(list, (struct document){.json = doc,
                           .file = arena_strdup(r->arena, file),
                           .folder = r->is_in_folder ? r->folder : NO_FOLDER,
                           .is_patch = r->is_patch,
-                          .target = r->target};
+                          .target = r->target});
 }
 
 void repository_keep_for_deliveries(struct repository *r, json_t *doc, const char *file)
@@ -519,6 +517,7 @@ static void note_overrides(struct repository *r, struct ours *ours,
 
     add_all_cargo(&o, originals);
     add_all_cargo(&o, &r->unresolved);
+    add_all_cargo(&o, &r->workloads);
     if (r->compares)
         add_namespaces_as_cargo(&o);
     for (size_t i = 0; i < deployers->count; i++)
@@ -542,6 +541,8 @@ void repository_note_deployment(struct manifest *m, const struct document_list *
     struct repository *r = m->repository;
     CLEANUP(ours_done) struct ours ours = ours_of(r);
 
+    if (r->compares)
+        repository_note_workloads(m, &ours);
     /* A cluster has no earlier version of these settings to compare with. */
     if (m->read_live == NULL)
         note_overrides(r, &ours, originals);

@@ -26,7 +26,7 @@ struct unrendered {
     bool is_indirect;       /* it has no Services, and matters only if it changes */
     bool is_unevaluated;    /* an input that `plan` must not approve; `name` is the whole message */
     bool needs_both;        /* with is_unevaluated: it may be added or removed, but not changed */
-    bool is_withheld;       /* it asks not to be deployed; `plan` objects if that is new */
+    unsigned is_withheld;        /* not 0: it may not be deployed or work; `plan` objects to an increase */
     bool may_share;         /* the values have the annotation allow-shared-ip */
     bool has_load_balancer; /* the values ask for one; the chart may have one all the same */
     struct value_request *requests;
@@ -40,6 +40,7 @@ struct unrendered_list {
     size_t count, cap;
     struct unread_list unread;
     struct delivery_list deliveries;
+    bool has_workloads;
     uint64_t service_specs; /* a digest, which includes the fields that SteelLB does not read */
     struct unrendered_summary summary; /* after unrendered_finish */
 };

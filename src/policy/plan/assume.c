@@ -558,7 +558,7 @@ void assume_defaults(struct store *s, const struct plan *in_force)
 
 /* --- EndpointSlices --- */
 
-static void put_slice(struct store *s, const struct object *service)
+void assume_ready_pods(struct store *s, const struct object *service)
 {
     struct object_list nodes = store_list(s, OBJ_NODE);
     CLEANUP(xfreep)
@@ -595,7 +595,7 @@ static size_t assume_slices(struct store *s, const struct store *old)
             store_slices(s, namespace, name).count > 0 ||
             (old != NULL && store_slices(old, namespace, name).count > 0))
             continue;
-        put_slice(s, o);
+        assume_ready_pods(s, o);
         assumed++;
     }
     return assumed;

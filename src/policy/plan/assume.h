@@ -27,6 +27,9 @@ void assume_defaults(struct store *s, const struct plan *in_force);
 /* Adds cluster IPs to one Service, which must not be shared. */
 void assume_cluster_ips_of(struct object *service, const char *first_family);
 
+/* Adds an EndpointSlice with a ready endpoint on each Node. */
+void assume_ready_pods(struct store *s, const struct object *service);
+
 /*
  * Does to the Services what the API server does when it updates those of `old`. Each gets the
  * number of cluster IPs that a new ipFamilyPolicy demands. An edited one gets the latest resource

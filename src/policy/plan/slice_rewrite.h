@@ -13,7 +13,7 @@
 #include "model/fault.h"
 #include "model/store.h"
 
-/* Reads Pods from a cluster, whose store has only those of the load balancer. */
+/* Reads Pods that are not in a store. That of a cluster has only those of the load balancer. */
 struct pod_source {
     /* Adds at least the Pods that the Service selects. */
     int (*read)(void *arg, const struct object *service, struct store *into, struct err *err);
@@ -23,9 +23,11 @@ struct pod_source {
 /*
  * Rewrites the slices of the load balancers in `now`, which was `old` before the change. `cluster`
  * is NULL for files. Then the Pods are those of the stores, and `old` may get missing slices, too.
+ * `workloads` has the Pods that the input would create. The result is the number of Services whose
+ * existing Pods are known and do not serve, and which are assumed to get those.
  *
  * If a Service could lose endpoints and that cannot be predicted, `warnings` gets one with
  * is_doubt.
  */
-void slices_rewrite(struct store *now, struct store *old, const struct pod_source *cluster,
-                    struct fault_list *warnings);
+size_t slices_rewrite(struct store *now, struct store *old, const struct pod_source *cluster,
+                      const struct pod_source *workloads, struct fault_list *warnings);

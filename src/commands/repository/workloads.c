@@ -1,0 +1,356 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "repository/workloads.h"
+
+#include "base/text.h"
+#include "model/decode.h"
+#include "repository/ours.h"
+
+static json_t *member_at(const json_t *json, const char *key, const char *key_below)
+{
+    return json_object_get(json_object_get(json, key), key_below);
+}
+
+json_t *workloads_template(json_t *doc)
+{
+    const char *kind = json_member_text(doc, "kind");
+    const json_t *job = member_at(doc, "spec", "jobTemplate");
+    json_t *template = member_at(job != NULL ? job : doc, "spec", "template");
+
+    if (str_eq(kind, object_kind_name(OBJ_POD)))
+        return member_at(doc, "status", "phase") == NULL ? doc : NULL;
+    if (!json_is_object(template) || *kind == '\0' || *json_member_text(doc, "apiVersion") == '\0')
+        return NULL;
+    /* These have templates of Applications and of Secrets. */
+    if (unrendered_is_release(doc) || ours_makes_secret(doc) || object_kind_is_read(kind))
+        return NULL;
+    return template;
+}
+
+static json_t *labels_of(const struct document *workload)
+{
+    return member_at(workloads_template(workload->json), "metadata", "labels");
+}
+
+static const char *namespace_of(const struct manifest *m, const struct document *d)
+{
+    return repository_namespace_for(m, d->json);
+}
+
+/* --- two versions of the files --- */
+
+/* How well the files provide for the Pods of a Service, from good to bad. */
+enum lack {
+    LACKS_NOTHING,
+    LACKS_CERTAINTY, /* its workload is a Job, or only one of the two names its namespace */
+    LACKS_WORKLOAD,
+};
+
+/* The workloads that have one label. */
+struct bearer {
+    const struct document *workload;
+    const struct bearer *next;
+    size_t count; /* including the next ones */
+};
+
+struct index {
+    const struct manifest *manifest;
+    struct ours *ours;
+    struct arena *arena;
+    struct map bearers;  /* by label_key */
+    struct map services; /* the set of service_key */
+};
+
+static void index_done(struct index *x)
+{
+    map_done(&x->bearers);
+    map_done(&x->services);
+    arena_free(x->arena);
+}
+
+/* Workloads are found both by their namespace and by their folder. */
+static const char *label_key(struct index *x, const struct document *d, bool by_folder,
+                             const char *label, const json_t *value)
+{
+    const char *text = json_is_string(value) ? json_string_value(value) : "";
+
+    return by_folder
+               ? arena_printf(x->arena, "/%d %s=%s", d->folder, label, text)
+               : arena_printf(x->arena, "%s %s=%s", namespace_of(x->manifest, d), label, text);
+}
+
+static const char *service_key(struct index *x, int folder, const struct document *service)
+{
+    return arena_printf(x->arena, "%d %s/%s", folder, namespace_of(x->manifest, service),
+                        repository_meta_text(service->json, "name"));
+}
+
+static void add_bearer(struct index *x, const char *key, const struct document *workload)
+{
+    struct bearer *b = arena_alloc(x->arena, sizeof(*b));
+
+    b->workload = workload;
+    b->next = map_put_str(&x->bearers, key, b);
+    b->count = b->next != NULL ? b->next->count + 1 : 1;
+}
+
+static bool is_served(const struct repository *r, const struct document *d)
+{
+    const json_t *spec = json_object_get(d->json, "spec");
+
+    return ours_is_load_balancer_service(d->json) &&
+           json_object_size(json_object_get(spec, "selector")) > 0 &&
+           str_eq(json_member_text(spec, "loadBalancerClass"), r->unrendered.lb_class);
+}
+
+static void index_add(struct index *x, const struct document *d)
+{
+    json_t *labels = labels_of(d), *value;
+    const char *label;
+
+    if (is_served(x->manifest->repository, d))
+        (void)map_put_str(&x->services, service_key(x, d->folder, d), x);
+    json_object_foreach(labels, label, value)
+    {
+        add_bearer(x, label_key(x, d, false, label, value), d);
+        add_bearer(x, label_key(x, d, true, label, value), d);
+    }
+}
+
+/* The shortest list that has all workloads with the labels of the Service's selector. */
+static const struct bearer *candidates(struct index *x, const struct document *service,
+                                       bool by_folder)
+{
+    json_t *selector = member_at(service->json, "spec", "selector"), *value;
+    const struct bearer *fewest = NULL;
+    const char *label;
+
+    json_object_foreach(selector, label, value)
+    {
+        const struct bearer *b =
+            map_find_str(&x->bearers, label_key(x, service, by_folder, label, value));
+
+        if (b == NULL)
+            return NULL;
+        if (fewest == NULL || b->count < fewest->count)
+            fewest = b;
+    }
+    return fewest;
+}
+
+static bool selects(json_t *selector, const json_t *labels)
+{
+    const char *label;
+    json_t *value;
+
+    json_object_foreach(selector, label, value)
+    {
+        if (!json_equal(json_object_get(labels, label), value))
+            return false;
+    }
+    return true;
+}
+
+static enum lack lack_with(struct index *x, const struct document *service,
+                           const struct document *workload)
+{
+    const char *kind = json_member_text(workload->json, "kind");
+
+    if (!selects(member_at(service->json, "spec", "selector"), labels_of(workload)))
+        return LACKS_WORKLOAD;
+    /* A folder with its own copy of the Service is for another cluster. */
+    if (workload->folder != service->folder &&
+        map_find_str(&x->services, service_key(x, workload->folder, service)) != NULL)
+        return LACKS_WORKLOAD;
+    if (str_eq(namespace_of(x->manifest, service), namespace_of(x->manifest, workload)))
+        return str_eq(kind, "Job") || str_eq(kind, "CronJob") ? LACKS_CERTAINTY : LACKS_NOTHING;
+    return *repository_meta_text(service->json, "namespace") == '\0' ||
+                   *repository_meta_text(workload->json, "namespace") == '\0'
+               ? LACKS_CERTAINTY
+               : LACKS_WORKLOAD;
+}
+
+/* It also makes the workloads ours, so that they must stay deployed. */
+static enum lack lack_among(struct index *x, const struct document *service, const struct bearer *b)
+{
+    enum lack least = LACKS_WORKLOAD;
+
+    for (; b != NULL; b = b->next) {
+        const enum lack lack = lack_with(x, service, b->workload);
+
+        if (lack == LACKS_NOTHING)
+            ours_add_workload(x->ours, b->workload, service);
+        if (lack < least)
+            least = lack;
+    }
+    return least;
+}
+
+static void note_service(struct index *x, const struct document *d)
+{
+    struct repository *r = x->manifest->repository;
+    struct unrendered *u;
+
+    if (!is_served(r, d))
+        return;
+    u = repository_note_lasting(
+        r,
+        arena_printf(x->arena, "Service %s/%s", namespace_of(x->manifest, d),
+                     repository_meta_text(d->json, "name")),
+        "loses the workload that its selector matches, and without Pods its IP is not announced. Check the labels and the namespace of the Pod template. If the workload is meant to go, delete the Service too.");
+    u->is_withheld = lack_among(x, d, candidates(x, d, false));
+    if (u->is_withheld == LACKS_WORKLOAD)
+        u->is_withheld = lack_among(x, d, candidates(x, d, true));
+}
+
+static void each_document(struct index *x, void (*fn)(struct index *x, const struct document *d))
+{
+    const struct repository *r = x->manifest->repository;
+
+    for (size_t i = 0; i < r->document_count; i++)
+        fn(x, &r->documents[i]);
+    for (size_t i = 0; i < r->built_apart.count; i++)
+        fn(x, &r->built_apart.items[i]);
+}
+
+void repository_note_workloads(const struct manifest *m, struct ours *ours)
+{
+    const struct repository *r = m->repository;
+    CLEANUP(index_done) struct index x = {.manifest = m, .ours = ours, .arena = arena_new()};
+
+    if (!r->unrendered.has_workloads && (r->before == NULL || !r->before->has_workloads))
+        return;
+    each_document(&x, index_add);
+    each_document(&x, note_service);
+}
+
+/* --- the Pods of one Service --- */
+
+static bool has_labels(const json_t *labels, const struct label_set *wanted)
+{
+    for (size_t i = 0; i < wanted->count; i++) {
+        if (!str_eq(json_string_value(json_object_get(labels, wanted->items[i].key)),
+                    wanted->items[i].value))
+            return false;
+    }
+    return true;
+}
+
+static bool is_workload_of(const struct manifest *m, const struct document *d,
+                           const struct object *service)
+{
+    return str_eq(namespace_of(m, d), service->meta.namespace) &&
+           has_labels(labels_of(d), &service->service.selector);
+}
+
+/* The API server refuses a new selector of a workload, so its Pods would keep their old labels. */
+static bool changes_its_selector(const struct workload_change *c, const struct document *d)
+{
+    const struct repository *before = c->old->repository;
+
+    for (size_t i = 0; before != NULL && i < before->built_apart.count; i++) {
+        const json_t *old = before->built_apart.items[i].json;
+        const json_t *selector = member_at(old, "spec", "selector");
+
+        if (selector != NULL && kustomize_is_same_object(old, d->json) &&
+            !json_equal(selector, member_at(d->json, "spec", "selector")))
+            return true;
+    }
+    return false;
+}
+
+/* An invalid template makes no Pods. */
+int workloads_read_pods(void *arg, const struct object *service, struct store *into,
+                        struct err *err)
+{
+    const struct workload_change *c = arg;
+    const struct document_list *all = &c->now->repository->built_apart;
+
+    for (size_t i = 0; i < all->count; i++) {
+        CLEANUP(fault_list_done) struct fault_list faults = {0};
+        CLEANUP(json_decrefp) json_t *doc = NULL;
+        const struct document *d = &all->items[i];
+        struct object *pod;
+
+        if (!is_workload_of(c->now, d, service) || changes_its_selector(c, d))
+            continue;
+        doc = json_pack("{s:s, s:s, s:{s:o}, s:O*}", "apiVersion", "v1", "kind", "Pod", "metadata",
+                        "name", json_sprintf("pod-%zu", i), "spec",
+                        json_object_get(workloads_template(d->json), "spec"));
+        if (object_decode(&pod, doc, (struct origin){.file = ""}, &faults, err) == DECODE_OK)
+            store_put_take(into, pod);
+    }
+    return 0;
+}
+
+/* --- a change of a cluster --- */
+
+/* Whether a workload of the input controls Pods with these labels. With `are_partial`, they may
+ * have further ones. */
+static bool is_controlled(const struct manifest *m, const char *namespace,
+                          const struct label_set *labels, bool are_partial)
+{
+    const struct document_list *all = &m->repository->built_apart;
+
+    for (size_t i = 0; i < all->count; i++) {
+        json_t *selector = member_at(all->items[i].json, "spec", "selector"), *value;
+        json_t *wanted = json_object_get(selector, "matchLabels");
+        bool matches = wanted != NULL && str_eq(namespace_of(m, &all->items[i]), namespace);
+        const char *label;
+
+        json_object_foreach(wanted, label, value)
+        {
+            const char *own = label_find(labels, label);
+
+            matches &= own != NULL ? str_eq(own, json_string_value(value)) : are_partial;
+        }
+        if (matches)
+            return true;
+    }
+    return false;
+}
+
+/* Returns NULL if the Service keeps Pods, or has none to lose. */
+static const char *doubt_about(const struct manifest *m, const struct object *service,
+                               const struct pod_source *cluster)
+{
+    const struct repository *r = m->repository;
+    CLEANUP(store_freep) struct store *live = NULL;
+    CLEANUP(err_done) struct err err = {0};
+    struct object_list pods;
+
+    for (size_t i = 0; i < r->built_apart.count; i++) {
+        if (is_workload_of(m, &r->built_apart.items[i], service))
+            return NULL;
+    }
+    if (!is_controlled(m, service->meta.namespace, &service->service.selector, true))
+        return NULL;
+    live = store_new();
+    if (cluster->read(cluster->arg, service, live, &err) < 0)
+        return arena_printf(r->arena, "a workload may relabel its Pods, which cannot be read: %s",
+                            err_text(&err));
+    pods = store_list(live, OBJ_POD);
+    for (size_t i = 0; i < pods.count; i++) {
+        if (!is_controlled(m, service->meta.namespace, &pods.items[i]->meta.labels, false))
+            return NULL;
+    }
+    return pods.count > 0 ? "its selector does not match the new Pod template of its workload, and "
+                            "without Pods its IP is not announced. Check the labels"
+                          : NULL;
+}
+
+void workloads_check_cluster(struct manifest *m, const struct pod_source *cluster)
+{
+    const struct object_list services = store_list(m->store, OBJ_SERVICE);
+
+    for (size_t i = 0; i < services.count; i++) {
+        const struct object *o = services.items[i];
+        const char *doubt = str_eq(o->service.type, "LoadBalancer") && o->service.selector.count > 0
+                                ? doubt_about(m, o, cluster)
+                                : NULL;
+
+        if (doubt == NULL)
+            continue;
+        fault_add(&m->warnings, o, "%s", doubt);
+        m->warnings.items[m->warnings.count - 1].is_doubt = true;
+    }
+}
