@@ -255,7 +255,7 @@ def test_defaults_that_the_api_server_adds_are_no_edit(steellb, write):
     old = write("old.yaml", pool("home", "192.0.2.0/29"), bgp(), peer("tor", "198.18.0.1"))
     new = write("new.yaml", pool("home", "192.0.2.0/29", autoAssign=True, avoidBuggyIPs=False),
                 bgp(aggregationLength=32, aggregationLengthV6=128), peer("tor", "198.18.0.1", peerPort=179, passwordSecret={}))
-    assert steellb("plan", "-f", new, "--against", old).out == "nothing changes\n"
+    assert steellb("plan", "-f", new, "--against", old).out.startswith("No address or route of a Service in these files changes.\n")
 
 
 def test_a_change_of_a_password_is_shown_without_the_password(steellb, write):

@@ -508,3 +508,19 @@ def test_a_message_shows_no_part_of_a_text(compare):
         return {"infra/s.yaml": {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "metallb"}, "stringData": {"key": text}}}
     result = compare(secret("c2VjcmV0=a"), secret("c2VjcmV0=b"))
     assert result.status == 4 and "/stringData/key was" in result.out and "c2VjcmV0" not in result.out
+
+
+OTHER_FILES = ["README.md", "logo.png", ".github/workflows/ci.yaml", "apps/.env", "apps/data.json", "apps/comment.yaml"]
+
+
+@pytest.mark.parametrize("name", [None, *OTHER_FILES])
+def test_nothing_changes_only_if_no_file_differs(compare, name):
+    base = dict.fromkeys(OTHER_FILES, '{"a": 1}')
+    result = compare(base | {".git/HEAD": "a"}, {".git/HEAD": "b"} | ({name: '{"a": 1} '} if name else {}))
+    last = result.out.splitlines()[-1]
+    assert result.status == 0
+    assert last == "nothing changes" if name is None else last.startswith("Compared the pools") and "cannot see everything" in last
+
+
+def test_a_file_that_is_renamed_differs(compare):
+    assert "nothing changes" not in compare({}, {"apps/web.yaml": None, "apps/shop.yaml": web()}).out

@@ -353,7 +353,7 @@ def test_the_family_stays(steellb, write):
     """Adding an IPv4 pool to IPv6 pools does not change the assumed family of the cluster."""
     rest = [pool("six", "2001:db8::/125"), l2(), written("web")]
     result = steellb("plan", "--against", write("old.yaml", *rest), "-f", write("new.yaml", *rest, pool("four", "192.0.2.0/29")))
-    assert (result.status, result.out.splitlines()[-1]) == (0, "No address or route of a Service in these files changes.")
+    assert (result.status, result.out.splitlines()[-2]) == (0, "No address or route of a Service in these files changes.")
 
 
 def test_what_came_from_a_cluster_is_complete(steellb, write):
@@ -448,7 +448,7 @@ def test_nodes_that_are_added(steellb, write):
     rest = [pool("home", "192.0.2.0/29"), l2(), written("web")]
     excluded = node("n1", **{"node.kubernetes.io/exclude-from-external-load-balancers": ""})
     result = steellb("plan", "--against", write("old.yaml", *rest), "-f", write("new.yaml", *rest, excluded))
-    assert (result.status, result.out.splitlines()[-1]) == (0, "nothing changes")
+    assert (result.status, result.out.splitlines()[-2]) == (0, "No address or route of a Service in these files changes.")
 
 
 # --- the namespace of MetalLB ---

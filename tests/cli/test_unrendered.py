@@ -241,9 +241,10 @@ def test_plan_lists_the_requests(steellb, write):
     assert "warning" not in result.out
 
 
-def test_a_file_of_another_program_changes_nothing(compare):
+def test_a_file_of_another_program_changes_no_address(compare):
     old, new = (([HOME, l2()], {"app.yaml": [release()], "mkdocs.yml": [{"site_name": name}]}) for name in "ab")
-    assert compare(old, new).out.endswith("nothing changes\n")
+    out = compare(old, new).out
+    assert "No address or route of a Service in these files changes.\n" in out and "not seen" not in out
 
 
 def test_a_pool_with_a_variable_is_not_missing(steellb, write, tmp_path):

@@ -160,7 +160,7 @@ def test_a_workload_relabels_the_pods_of_a_cluster(on_cluster, labels, others, s
     own, selector = pod(), {"set": "db"}
     own["metadata"]["labels"] |= selector
     result = on_cluster([*BASE, db(), published(), own, *others], workload(labels | selector, namespace=None, selector=selector))
-    assert result.status == status, result.out
+    assert result.status == status and "nothing changes" not in result.out, result.out
 
 
 def test_the_pods_of_a_workload_cannot_be_read(on_cluster, api):  # noqa: F811

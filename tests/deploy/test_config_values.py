@@ -110,4 +110,4 @@ def test_plan_reads_the_values_as_helm_renders_them(tmp_path):
     (tmp_path / "rendered.yaml").write_text(yaml.safe_dump_all(o for o in chart(OURS, edited()) if o["kind"] in KINDS))
     done = subprocess.run([binary(), "plan", "--against", "rendered.yaml", "-f", "values.yaml"], cwd=tmp_path, text=True,
                           capture_output=True)
-    assert done.returncode == 0 and "nothing changes" in done.stdout.lower(), done.stdout + done.stderr
+    assert done.returncode == 0 and "No address or route" in done.stdout and "configuration\n" not in done.stdout, done.stdout + done.stderr

@@ -47,7 +47,7 @@ def test_later_changes_of_the_target_are_not_the_pull_request(forge, checked_out
     if whole:
         work.git("remote", "set-url", "origin", "/nowhere")  # as without credentials
     status, log, _ = forge.action(github)
-    assert status == 0 and "nothing changes" in log and "is new" not in log
+    assert status == 0 and "No address or route of a Service in these files changes" in log and "is new" not in log
 
 
 def test_head_of_a_pull_request_that_moves(forge):
@@ -125,7 +125,7 @@ def test_sparse_checkout_in_another_folder(forge):
     before, after = forge.user.commit({"other/a": ""}), forge.user.commit(NOTE)
     forge.checkout(after, into="work/config").git("sparse-checkout", "set", "other")
     status, log, _ = forge.action(push(before, after), {"working-directory": "config"})
-    assert status == 0 and "1 Service has" in log and "nothing changes" in log
+    assert status == 0 and "1 Service has" in log and "No address or route of a Service in these files changes" in log
 
 
 def test_checkout_of_another_user(forge):

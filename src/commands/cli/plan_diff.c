@@ -455,15 +455,22 @@ void diff_compute(struct diff *ret, const struct plan *old, const struct plan *n
 
 bool diff_is_empty(const struct diff *d)
 {
-    if (compares_files(d) &&
-        unrendered_of(d->old)->service_specs != unrendered_of(d->new)->service_specs)
-        return false;
     /* On a cluster, a new warning from reading is about a manifest that the plan leaves out. */
     return d->edits.count + d->address_count + d->owner_count + d->route_count +
                    d->unrendered.changed.count ==
                0 &&
            !(d->old->is_cluster && d->new->read_warnings > d->old->read_warnings) &&
            !edits_touch_other_objects(d->old, d->new);
+}
+
+bool diff_changes_nothing(const struct diff *d)
+{
+    const struct unrendered_list *old = unrendered_of(d->old), *new = unrendered_of(d->new);
+
+    if (compares_files(d) && old->files.is_complete && !unrendered_has_same_files(old, new))
+        return false;
+    /* The workloads of a cluster are not read. */
+    return !(d->old->is_cluster && new != NULL &&new->has_workloads) && diff_is_empty(d);
 }
 
 void diff_done(struct diff *d)

@@ -68,4 +68,6 @@ struct diff {
 void diff_compute(struct diff *ret, const struct plan *old, const struct plan *new);
 /* Whether nothing that SteelLB reads has changed. The plans must be comparable. */
 bool diff_is_empty(const struct diff *d);
+/* The same, but two versions of files must not differ at all. */
+bool diff_changes_nothing(const struct diff *d);
 void diff_done(struct diff *d); /* accepts a zeroed one */

@@ -4,7 +4,6 @@
 #include "base/text.h"
 
 #include <string.h>
-#include <unistd.h>
 
 struct folder_link {
     int folder;
@@ -27,13 +26,6 @@ struct folder_tree {
     size_t found_count;
 };
 
-static bool has_file(const char *folder, const char *name)
-{
-    CLEANUP(xfreep) char *path = xasprintf("%s/%s", folder, name);
-
-    return access(path, F_OK) == 0;
-}
-
 static struct folder_link *link_to(struct folder_tree *t, int folder,
                                    const struct folder_link *next)
 {
@@ -48,15 +40,19 @@ static void index_folder(struct folder_tree *t, struct map *index, const char *n
 }
 
 /* NULL in a whole checkout, whose own name is no part of any path. */
-static const char *long_name_of(const struct repository_folder *f)
+static const char *long_name_of(const struct repository *r, const struct repository_folder *f)
 {
     const size_t len = strlen(f->path), tail = *f->name != '\0' ? strlen(f->name) + 1 : 0;
     CLEANUP(xfreep) char *root = NULL;
+    int at;
 
     if (tail >= len || (tail > 0 && !str_eq(f->path + len - tail + 1, f->name)))
         return NULL;
     root = xstrndup(f->path, len - tail);
-    return has_file(root, ".git") ? NULL : f->path + (manifest_file_name(root) - root);
+    at = repository_find_folder(r, root);
+    return at != NO_FOLDER && r->folders[at].is_checkout
+               ? NULL
+               : f->path + (manifest_file_name(root) - root);
 }
 
 struct folder_tree *folder_tree_new(struct repository *r)
@@ -68,7 +64,7 @@ struct folder_tree *folder_tree_new(struct repository *r)
     t->found = arena_calloc(r->arena, r->folder_count, sizeof(*t->found));
     for (int i = 0; i < (int)r->folder_count; i++) {
         const struct repository_folder *f = &r->folders[i];
-        const char *long_name = long_name_of(f);
+        const char *long_name = long_name_of(r, f);
         CLEANUP(xfreep) char *above = xstrndup(f->path, (size_t)(strrchr(f->path, '/') - f->path));
         const int parent = repository_find_folder(r, above);
 
@@ -98,7 +94,7 @@ bool folder_tree_is_in_chart(const struct folder_tree *t, int folder)
     for (; folder != NO_FOLDER; folder = t->nodes[folder].parent) {
         const struct repository_folder *f = &t->repository->folders[folder];
 
-        if (f->kustomization.json == NULL && has_file(f->path, "Chart.yaml"))
+        if (f->kustomization.json == NULL && f->has_chart)
             return true;
     }
     return false;
@@ -165,7 +161,7 @@ static void expand(struct folder_tree *t, bool recurses)
 
         for (size_t k = 0; k < f->below_count; k++)
             add(t, f->below[k]);
-        recurses = recurses || has_file(f->path, "Chart.yaml");
+        recurses = recurses || f->has_chart;
         if (recurses && f->kustomization.json == NULL)
             add_all(t, t->nodes[t->found[i]].children);
     }

@@ -40,17 +40,22 @@ struct need {
 /* The kind is NULL if no object can need this one. */
 static struct need need_met_by(const json_t *doc)
 {
-    const char *kind = json_member_text(doc, "kind"), *name = repository_meta_text(doc, "name");
-    const json_t *labels = json_object_get(json_object_get(doc, "metadata"), "labels");
-    const char *target =
-        json_member_text(json_object_get(json_object_get(doc, "spec"), "target"), "name");
+    const char *kind = json_member_text(doc, "kind");
 
-    if (str_eq(kind, object_kind_name(OBJ_ENDPOINT_SLICE)))
+    if (str_eq(kind, object_kind_name(OBJ_ENDPOINT_SLICE))) {
+        const json_t *labels = json_object_get(json_object_get(doc, "metadata"), "labels");
+
         return (struct need){"Endpoints", json_member_text(labels, "kubernetes.io/service-name")};
+    }
     if (manifest_is_endpoints(doc))
-        return (struct need){"Endpoints", name};
-    if (manifest_is_core(doc, OBJ_SECRET) || ours_makes_secret(doc))
-        return (struct need){"Secret", *target != '\0' ? target : name};
+        return (struct need){"Endpoints", repository_meta_text(doc, "name")};
+    if (manifest_is_core(doc, OBJ_SECRET) || ours_makes_secret(doc)) {
+        const char *target =
+            json_member_text(json_object_get(json_object_get(doc, "spec"), "target"), "name");
+
+        return (struct need){"Secret",
+                             *target != '\0' ? target : repository_meta_text(doc, "name")};
+    }
     return (struct need){0};
 }
 
@@ -139,7 +144,7 @@ static struct our_object *add(struct ours *all, const struct document *d)
 
     o->built = d->json;
     put(all, d->json, o);
-    if (d->source != NULL)
+    if (d->source != NULL && d->source != d->json)
         put(all, d->source, o);
     return o;
 }
@@ -231,8 +236,10 @@ static void add_if_ours(struct ours *all, const struct repository *r, const stru
         return;
     o = add(all, d);
     o->is_skipped = is_skipped;
-    all->has_selectorless |= is_selectorless(d->json);
-    all->has_unnamed_selectorless |= is_selectorless(d->json) && is_unnamed(d->json);
+    if (is_selectorless(d->json)) {
+        all->has_selectorless = true;
+        all->has_unnamed_selectorless |= is_unnamed(d->json);
+    }
     if (!manifest_is_config(d->json) && !release_installs_load_balancer(d->json))
         o->service = d->source != NULL ? d->source : d->json;
     note_namespaces(all, d->json, o);

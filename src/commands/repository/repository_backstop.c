@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lists the documents and files that have text which `plan` does not evaluate
  * (repository/unread.h). */
+#include "base/hash.h"
 #include "base/text.h"
 #include "model/decode.h"
 #include "repository/patch_scope.h"
@@ -67,6 +68,28 @@ static void add_source(struct repository *r, struct unread_source s)
 }
 
 /* --- files --- */
+
+void repository_note_input(struct repository *r, const struct input_bytes *s)
+{
+    static const char mark[] = "+argocd:skip-file-rendering";
+    const char *name = r->is_in_folder ? repository_below_root(r, s->name) : "";
+
+    if (!r->compares)
+        return;
+    r->unrendered.files.digest +=
+        hash_bytes(hash_text(HASH_START, name), (const uint8_t *)s->bytes, s->len);
+    if (r->is_in_folder && s->len > 0 && memmem(s->bytes, s->len, mark, strlen(mark)) != NULL)
+        (void)map_put_str(&r->unrendered_by_argo, arena_strdup(r->arena, s->name), r);
+}
+
+void repository_note_unparsed(struct repository *r, const char *path)
+{
+    struct file_list *all = &r->unrendered.files;
+
+    all->digest += hash_text(HASH_START, repository_below_root(r, path));
+    all->unparsed = array_grow(all->unparsed, &all->cap, all->count + 1, sizeof(*all->unparsed));
+    all->unparsed[all->count++] = arena_strdup(r->arena, path);
+}
 
 /* Manuals mention IPs and the word LoadBalancer all the time, and are hardly ever deployed. */
 static bool is_documentation(const char *path)
@@ -171,28 +194,35 @@ static void note_value(void *has_values, const struct unread_value *value)
     *(bool *)has_values = true;
 }
 
-static bool has_unread_values(const struct unread_source *s)
+static bool has_unread_values(const struct repository *r, struct document d)
 {
+    const struct unread_source s = {.form = UNREAD_DOCUMENT,
+                                    .document = d.json,
+                                    .file = d.file,
+                                    .kind = kind_of(r, d.json),
+                                    .is_patch = r->is_patch,
+                                    .is_evaluated = true};
     bool has_values = false;
 
-    return !unread_each_value(s, note_value, &has_values) || has_values;
+    return !unread_each_value(&s, note_value, &has_values) || has_values;
 }
 
 static void keep_document(struct repository *r, struct document d, bool every_change_counts)
 {
-    struct unread_source s = source_of(r, UNREAD_DOCUMENT, d.file, d.json);
-    /* The patch files of a kustomization.yaml are read, and become sources, as patches. */
-    const bool may_name_patch_files =
-        r->root != NULL && *s.object != '\0' && !kustomize_is_file_name(manifest_file_name(d.file));
+    const bool is_known = is_evaluated(r, kind_of(r, d.json), d.json);
+    struct unread_source s;
 
+    /* Most evaluated objects have no unread value, and an export of a cluster has thousands. */
+    if (is_known && !every_change_counts && !has_unread_values(r, d))
+        return;
+    s = source_of(r, UNREAD_DOCUMENT, d.file, d.json);
     s.document = d.json;
     s.line = d.line;
     s.every_change_counts = every_change_counts;
-    s.is_evaluated = is_evaluated(r, s.kind, d.json);
-    /* Most evaluated objects have no unread value, and an export of a cluster has thousands. */
-    if (!s.is_evaluated || has_unread_values(&s))
-        add_source(r, s);
-    if (may_name_patch_files)
+    s.is_evaluated = is_known;
+    add_source(r, s);
+    /* The patch files of a kustomization.yaml are read, and become sources, as patches. */
+    if (r->root != NULL && *s.object != '\0' && !kustomize_is_file_name(manifest_file_name(d.file)))
         keep_patch_files(r, "", d.json);
 }
 

@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "repository/ours.h"
 #include "repository/repository_int.h"
-#include "repository/unread_file.h"
 
 #include <string.h>
 
@@ -21,32 +20,25 @@ static bool has_withholding_annotation(const json_t *doc)
            json_object_get(all, "helm.sh/hook") != NULL;
 }
 
-static void note_withheld(struct repository *r, const struct document *d, bool is_file_skipped)
+static void note_withheld(struct repository *r, const struct document *d)
 {
-    struct unrendered *u = repository_note_lasting(
-        r, repository_name_object(r, d->json, d->file),
-        "is now marked as a hook, as local-config, or with Force=true or skip-file-rendering, so it may be deleted from the cluster. Remove that mark, or review the change.");
+    const bool is_withheld = map_find_str(&r->unrendered_by_argo, d->file) != NULL ||
+                             has_withholding_annotation(d->json);
 
-    u->is_withheld = is_file_skipped || has_withholding_annotation(d->json);
+    if (!is_withheld && r->before != NULL) /* only the old version needs an entry without a mark */
+        return;
+    repository_note_lasting(
+        r, repository_name_object(r, d->json, d->file),
+        "is now marked as a hook, as local-config, or with Force=true or skip-file-rendering, so it may be deleted from the cluster. Remove that mark, or review the change.")
+        ->is_withheld = is_withheld;
 }
 
 static void note_all_withheld(struct repository *r, const struct ours *ours,
                               const struct document *documents, size_t count)
 {
-    static const char *const marker[] = {"+argocd:skip-file-rendering"};
-    const char *file = NULL;
-    bool is_file_skipped = false;
-
     for (size_t i = 0; i < count; i++) {
-        const struct document *d = &documents[i];
-
-        if (ours_find(ours, d->json) == NULL && !repository_is_deployer(d->json))
-            continue;
-        if (!str_eq(file, d->file))
-            is_file_skipped = d->folder != NO_FOLDER &&
-                              unread_file_may_contain(d->file, marker, ARRAY_SIZE(marker));
-        file = d->file;
-        note_withheld(r, d, is_file_skipped);
+        if (ours_find(ours, documents[i].json) != NULL || repository_is_deployer(documents[i].json))
+            note_withheld(r, &documents[i]);
     }
 }
 
@@ -61,7 +53,7 @@ static void note_namespaces(struct repository *r, const struct ours *ours)
         const struct used_namespace *n = e->value;
         struct unrendered *u;
 
-        if (n->object.is_protected && !has_argo)
+        if ((n->object.is_protected && !has_argo) || (r->before != NULL && n->object.built != NULL))
             continue;
         u = repository_note_lasting(
             r, arena_printf(r->arena, "Namespace %s", (const char *)e->key),
@@ -120,14 +112,8 @@ void repository_note_built(struct repository *r, const struct ours *ours)
     for (size_t i = 0; i < r->unresolved.count; i++)
         note_hidden_endpoints(r, ours, &r->unresolved.items[i]);
     for (size_t i = 0; i < r->document_count; i++) {
-        const json_t *doc = r->documents[i].json;
-        CLEANUP(xfreep) char *spec = NULL;
-
-        note_hidden_endpoints(r, ours, &r->documents[i]);
+        if (ours->has_selectorless)
+            note_hidden_endpoints(r, ours, &r->documents[i]);
         note_identity(r, ours, &r->documents[i]);
-        if (ours_is_load_balancer_service(doc))
-            spec = json_dumps(json_object_get(doc, "spec"), JSON_SORT_KEYS);
-        if (spec != NULL)
-            r->unrendered.service_specs += hash_text(HASH_START, spec);
     }
 }

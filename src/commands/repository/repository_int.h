@@ -21,7 +21,8 @@ struct repository_folder {
     bool has_unread_resource; /* one is remote or missing */
     int *below;               /* the folders that it names; owned */
     size_t below_count, below_cap;
-    bool is_below;     /* another folder names it */
+    bool is_checkout, has_chart, has_ignore_rules; /* it has .git, Chart.yaml or .sourceignore */
+    bool is_below;                                 /* another folder names it */
     size_t path_named; /* number of the user's path through which it was found */
 };
 
@@ -59,6 +60,8 @@ struct repository {
     size_t paths_named;              /* number of folders that the user named so far */
     struct map files;                /* those read: realpath -> struct repository_file */
     struct map listed;               /* the files that a kustomization.yaml names, by realpath */
+    struct map real_paths;           /* see repository_real_path */
+    struct map unrendered_by_argo;   /* the set of the files with +argocd:skip-file-rendering */
     struct {
         const char **items; /* owned array */
         size_t count, cap;
@@ -138,6 +141,11 @@ void repository_keep_unread_json(struct repository *r, const char *path);
 /* The same for configuration with a placeholder, in which any change matters. */
 void repository_keep_unread_config(struct repository *r, struct document d);
 void repository_keep_unread_config_file(struct repository *r, const char *path);
+
+/* For unrendered_has_same_files, each file must get to one of these. The second also takes a
+ * folder that was not read. */
+void repository_note_input(struct repository *r, const struct input_bytes *s);
+void repository_note_unparsed(struct repository *r, const char *path);
 
 /* --- repository_endpoints.c --- */
 
@@ -222,6 +230,8 @@ bool repository_is_deployer(const json_t *doc); /* see repository/deliveries.h *
 bool repository_is_chart_key(const char *key);  /* of `config`, such as "ipAddressPools" */
 /* "Kind namespace/name", or the file if SOPS has encrypted these. */
 const char *repository_name_object(struct repository *r, const json_t *doc, const char *path);
+/* Like realpath, which is slow, but only once for each path. The result is in the arena. */
+const char *repository_real_path(struct repository *r, const char *path);
 /* Returns the index of the folder with that realpath, or NO_FOLDER. */
 int repository_find_folder(const struct repository *r, const char *real);
 /* The same path in two checkouts. */

@@ -4,6 +4,7 @@
 #include "repository/placeholder.h"
 #include "repository/repository_int.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 bool kustomize_is_file_name(const char *name)
@@ -21,6 +22,18 @@ const char *repository_below_root(const struct repository *r, const char *path)
     return len > 0 && strncmp(path, r->root, len) == 0 && path[len] == '/' ? path + len + 1 : path;
 }
 
+const char *repository_real_path(struct repository *r, const char *path)
+{
+    char *known = map_find_str(&r->real_paths, path);
+    CLEANUP(xfreep) char *real = known == NULL ? realpath(path, NULL) : NULL;
+
+    if (real != NULL) {
+        known = arena_strdup(r->arena, real);
+        (void)map_put_str(&r->real_paths, arena_strdup(r->arena, path), known);
+    }
+    return known;
+}
+
 int repository_find_folder(const struct repository *r, const char *real)
 {
     const int *index = real != NULL ? map_find_str(&r->folder_indexes, real) : NULL;
@@ -30,15 +43,18 @@ int repository_find_folder(const struct repository *r, const char *real)
 
 const char *repository_name_object(struct repository *r, const json_t *doc, const char *path)
 {
-    const char *namespace = repository_meta_text(doc, "namespace"),
-               *kind = json_member_text(doc, "kind");
+    const json_t *metadata = json_object_get(doc, "metadata");
+    const char *kind = json_member_text(doc, "kind");
+    const char *namespace = json_member_text(metadata, "namespace");
+    const char *name =
+        arena_printf(r->arena, "%s %s%s%s", kind, namespace, *namespace != '\0' ? "/" : "",
+                     json_member_text(metadata, "name"));
 
-    if (placeholder_in(json_object_get(doc, "kind")) == SKIP_ENCRYPTED)
+    if (placeholder_in_text(name) == SKIP_NONE || !placeholder_hides_name(doc))
+        return name;
+    if (placeholder_in_text(kind) == SKIP_ENCRYPTED)
         return repository_below_root(r, path);
-    if (placeholder_hides_name(doc))
-        return arena_printf(r->arena, "%s in %s", kind, repository_below_root(r, path));
-    return arena_printf(r->arena, "%s %s%s%s", kind, namespace, *namespace != '\0' ? "/" : "",
-                        repository_meta_text(doc, "name"));
+    return arena_printf(r->arena, "%s in %s", kind, repository_below_root(r, path));
 }
 
 /* As in templates/config.yaml of the chart. */

@@ -21,10 +21,10 @@
 static void keep(struct repository *r, struct document_list *list, json_t *doc, const char *file)
 {
     document_list_add(list, (struct document){.json = doc,
-                          .file = arena_strdup(r->arena, file),
-                          .folder = r->is_in_folder ? r->folder : NO_FOLDER,
-                          .is_patch = r->is_patch,
-                          .target = r->target});
+                                              .file = arena_strdup(r->arena, file),
+                                              .folder = r->is_in_folder ? r->folder : NO_FOLDER,
+                                              .is_patch = r->is_patch,
+                                              .target = r->target});
 }
 
 void repository_keep_for_deliveries(struct repository *r, json_t *doc, const char *file)
@@ -45,15 +45,16 @@ void repository_keep_unresolved(struct repository *r, json_t *doc, const char *f
 }
 
 /* Whether the kustomization.yaml beside the file has resources, and the file is not among them. */
-static bool is_left_out(const struct repository *r, const char *file)
+static bool is_left_out(struct repository *r, const char *file)
 {
-    CLEANUP(xfreep) char *real = realpath(file, NULL);
+    const char *real = repository_real_path(r, file);
+    CLEANUP(xfreep) char *above = NULL;
     int folder;
 
     if (real == NULL || map_find_str(&r->listed, real) != NULL)
         return false;
-    *strrchr(real, '/') = '\0';
-    folder = repository_find_folder(r, real);
+    above = xstrndup(real, (size_t)(strrchr(real, '/') - real));
+    folder = repository_find_folder(r, above);
     return folder != NO_FOLDER &&
            json_object_get(r->folders[folder].kustomization.json, "resources") != NULL;
 }
@@ -93,9 +94,10 @@ static uint64_t ignore_rules_of(const struct overrides *o, int folder)
     uint64_t digest = 0;
 
     for (; folder != NO_FOLDER; folder = folder_tree_parent(o->tree, folder)) {
+        const struct repository_folder *f = &o->repository->folders[folder];
         CLEANUP(xfreep)
-        char *path = xasprintf("%s/.sourceignore", o->repository->folders[folder].path);
-        CLEANUP(xfreep) char *text = unread_file_text(path);
+        char *path = f->has_ignore_rules ? xasprintf("%s/.sourceignore", f->path) : NULL;
+        CLEANUP(xfreep) char *text = path != NULL ? unread_file_text(path) : NULL;
         char *rest = text, *word;
 
         while ((word = strsep(&rest, " \t\r\n")) != NULL) {

@@ -346,7 +346,7 @@ void repository_set_options(struct manifest *m, const char *lb_class, bool compa
                             const struct unrendered_list *before)
 {
     m->repository->before = before;
-    m->repository->compares = compares;
+    m->repository->compares = m->repository->unrendered.files.is_complete = compares;
     m->repository->unrendered.lb_class = m->repository->loose.lb_class = lb_class;
 }
 

@@ -7,7 +7,9 @@
 #include "manifest/template_text.h"
 #include "repository/unread.h"
 
+#include <dirent.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -60,6 +62,41 @@ bool unread_files_are_equal(const char *a, const char *b)
             return false;
     } while (len == CHUNK_LEN);
     return !ferror(a_file) && !ferror(b_file);
+}
+
+int unread_file_is_content(const struct dirent *e)
+{
+    return !str_eq(e->d_name, ".") && !str_eq(e->d_name, "..") && !str_eq(e->d_name, ".git");
+}
+
+static void free_entries(struct dirent **entries, int count)
+{
+    for (int i = 0; i < count; i++)
+        free(entries[i]);
+    free(entries);
+}
+
+bool unread_trees_are_equal(const char *a, const char *b)
+{
+    struct dirent **in_a = NULL, **in_b = NULL;
+    struct stat st;
+    int a_count, b_count;
+    bool is_equal;
+
+    if (lstat(a, &st) < 0 || !S_ISDIR(st.st_mode))
+        return unread_files_are_equal(a, b);
+    a_count = scandir(a, &in_a, unread_file_is_content, alphasort);
+    b_count = scandir(b, &in_b, unread_file_is_content, alphasort);
+    is_equal = a_count >= 0 && a_count == b_count;
+    for (int i = 0; is_equal && i < a_count; i++) {
+        CLEANUP(xfreep) char *below_a = xasprintf("%s/%s", a, in_a[i]->d_name);
+        CLEANUP(xfreep) char *below_b = xasprintf("%s/%s", b, in_a[i]->d_name);
+
+        is_equal = unread_trees_are_equal(below_a, below_b);
+    }
+    free_entries(in_a, a_count);
+    free_entries(in_b, b_count);
+    return is_equal;
 }
 
 bool unread_file_may_contain(const char *path, const char *const *words, size_t count)

@@ -18,3 +18,9 @@ bool unread_file_is_too_large(const char *path);
 /* Returns the text without comments, which the caller frees. It is "" for a pipe, a binary file,
  * and a file that cannot be read. */
 char *unread_file_text(const char *path);
+
+/* The filter for scandir that leaves out ".", ".." and ".git". */
+struct dirent;
+int unread_file_is_content(const struct dirent *e);
+/* Compares two files, or two folders with all that is below them. False if that cannot be read. */
+bool unread_trees_are_equal(const char *a, const char *b);

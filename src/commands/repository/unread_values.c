@@ -255,8 +255,10 @@ static void walk_member(struct cursor at, const json_t *mapping, const char *key
         key = json_member_text(mapping, "path");
 
     at.starts_patch = is_patch_key(key);
-    at.patch_target = json_object_get(mapping, "target");
-    at.value.is_in_patch |= is_patch_key(key) || is_patch_list_key(key);
+    if (at.starts_patch || is_patch_list_key(key)) {
+        at.patch_target = json_object_get(mapping, "target");
+        at.value.is_in_patch = true;
+    }
     at.value.every_change_counts |=
         is_option_with_placeholder(key, json) || edits_another_patch(key, json);
     at.is_ignored |= is_chart_config(&at, key);

@@ -8,17 +8,17 @@
 #include "model/annotations.h"
 #include "model/json_text.h"
 #include "model/yaml_json.h"
+#include "repository/unread_file.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 enum { EMBEDDED_MAX = 3 }; /* YAML in a string of YAML in a string … */
 
-static bool is_kind(const json_t *doc, const char *group, const char *kind)
+static bool is_of_group(const json_t *doc, const char *group)
 {
-    return strncmp(json_member_text(doc, "apiVersion"), group, strlen(group)) == 0 &&
-           str_eq(json_member_text(doc, "kind"), kind);
+    return strncmp(json_member_text(doc, "apiVersion"), group, strlen(group)) == 0;
 }
 
 bool unrendered_is_release(const json_t *doc)
@@ -29,17 +29,19 @@ bool unrendered_is_release(const json_t *doc)
         {"helm.cattle.io/", "HelmChartConfig"},     {"gateway.envoyproxy.io/", "EnvoyProxy"},
         {"gateway.nginx.org/", "NginxProxy"},       {"gateway.kgateway.dev/", "GatewayParameters"},
     };
-    const json_t *spec = json_object_get(doc, "spec");
+    const char *kind = json_member_text(doc, "kind");
+    const json_t *spec;
 
     for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
-        if (is_kind(doc, kinds[i].key, kinds[i].value))
-            return true;
+        if (str_eq(kind, kinds[i].value))
+            return is_of_group(doc, kinds[i].key);
     }
-    return is_kind(doc, "kustomize.toolkit.fluxcd.io/", "Kustomization") &&
-           (json_object_get(spec, "postBuild") != NULL ||
-            json_object_get(spec, "patches") != NULL ||
-            json_object_get(spec, "patchesStrategicMerge") != NULL ||
-            json_object_get(spec, "patchesJson6902") != NULL);
+    if (!str_eq(kind, "Kustomization") || !is_of_group(doc, "kustomize.toolkit.fluxcd.io/"))
+        return false;
+    spec = json_object_get(doc, "spec");
+    return json_object_get(spec, "postBuild") != NULL || json_object_get(spec, "patches") != NULL ||
+           json_object_get(spec, "patchesStrategicMerge") != NULL ||
+           json_object_get(spec, "patchesJson6902") != NULL;
 }
 
 const char *const release_identity_keys[] = {"releaseName", "targetNamespace", "storageNamespace"};
@@ -65,16 +67,17 @@ static void search_value(struct search *s, const char *key, const json_t *value)
 /* A key may be a whole path, as for `helm --set`, where dots within a name have a backslash. */
 static bool key_ends_in(const char *key, const char *name)
 {
-    CLEANUP(xfreep) char *plain = xstrdup(key);
-    size_t len = 0, name_len = strlen(name);
+    size_t unmatched = strlen(name);
 
-    for (const char *c = key; *c != '\0'; c++) {
-        if (*c != '\\' && *c != '"')
-            plain[len++] = *c;
+    for (size_t i = strlen(key); i-- > 0;) {
+        if (key[i] == '\\' || key[i] == '"')
+            continue;
+        if (unmatched == 0)
+            return key[i] == '.';
+        if (tolower((unsigned char)key[i]) != tolower((unsigned char)name[--unmatched]))
+            return false;
     }
-    plain[len] = '\0';
-    return len >= name_len && strcasecmp(plain + len - name_len, name) == 0 &&
-           (len == name_len || plain[len - name_len - 1] == '.');
+    return unmatched == 0;
 }
 
 /* The ciphertext of SOPS means nothing to a reader. */
@@ -145,7 +148,8 @@ static void search_member(struct search *s, const char *key, const json_t *value
 
     if (len + strlen(key) > UNREAD_PATH_MAX) /* each request below it would keep a copy */
         return;
-    text_printf(&s->path, "%s%s", len > 0 ? "." : "", key);
+    text_add(&s->path, len > 0 ? "." : "");
+    text_add(&s->path, key);
     search_value(s, key, value);
     text_end_at(&s->path, s->path.chars + len);
 }
@@ -317,6 +321,15 @@ const struct unrendered *unrendered_find(const struct unrendered_list *list, con
     return bsearch(&key, list->items, list->count, sizeof(key), by_name);
 }
 
+bool unrendered_has_same_files(const struct unrendered_list *a, const struct unrendered_list *b)
+{
+    bool is_same = a->files.digest == b->files.digest && a->files.count == b->files.count;
+
+    for (size_t i = 0; is_same && i < a->files.count; i++)
+        is_same = unread_trees_are_equal(a->files.unparsed[i], b->files.unparsed[i]);
+    return is_same;
+}
+
 void unrendered_list_done(struct unrendered_list *list)
 {
     for (size_t i = 0; i < list->count; i++)
@@ -326,6 +339,7 @@ void unrendered_list_done(struct unrendered_list *list)
         json_decref(list->unread.sources[i].document);
     free(list->unread.sources);
     free(list->deliveries.items);
+    free(list->files.unparsed);
     arena_free(list->arena);
     *list = (struct unrendered_list){0};
 }

@@ -23,14 +23,22 @@ struct value_request {
 struct unrendered {
     const char *name; /* "HelmRelease network/ingress", or a path below the repository */
     uint64_t digest;
-    bool is_indirect;       /* it has no Services, and matters only if it changes */
-    bool is_unevaluated;    /* an input that `plan` must not approve; `name` is the whole message */
-    bool needs_both;        /* with is_unevaluated: it may be added or removed, but not changed */
-    unsigned is_withheld;        /* not 0: it may not be deployed or work; `plan` objects to an increase */
-    bool may_share;         /* the values have the annotation allow-shared-ip */
+    bool is_indirect;     /* it has no Services, and matters only if it changes */
+    bool is_unevaluated;  /* an input that `plan` must not approve; `name` is the whole message */
+    bool needs_both;      /* with is_unevaluated: it may be added or removed, but not changed */
+    unsigned is_withheld; /* not 0: it may not be deployed or work; `plan` objects to an increase */
+    bool may_share;       /* the values have the annotation allow-shared-ip */
     bool has_load_balancer; /* the values ask for one; the chart may have one all the same */
     struct value_request *requests;
     size_t request_count, request_cap;
+};
+
+/* What shows whether any file differs between two versions. */
+struct file_list {
+    uint64_t digest;       /* of all names, and of the bytes of the parsed files */
+    const char **unparsed; /* owned array; the other files, and the folders that were not read */
+    size_t count, cap;
+    bool is_complete; /* they were read for a comparison */
 };
 
 struct unrendered_list {
@@ -40,12 +48,15 @@ struct unrendered_list {
     size_t count, cap;
     struct unread_list unread;
     struct delivery_list deliveries;
+    struct file_list files;
     bool has_workloads;
-    uint64_t service_specs; /* a digest, which includes the fields that SteelLB does not read */
     struct unrendered_summary summary; /* after unrendered_finish */
 };
 
 void unrendered_list_done(struct unrendered_list *list);
+
+/* Whether both have the same files with the same bytes. This reads the unparsed ones. */
+bool unrendered_has_same_files(const struct unrendered_list *a, const struct unrendered_list *b);
 
 /* A HelmRelease of Flux, or a Kustomization with variables or patches; an Application or
  * ApplicationSet of Argo CD; a HelmChart or HelmChartConfig of k3s; the settings for the Services

@@ -148,12 +148,10 @@ void load_done(struct load *l)
 
 bool manifest_is_config(const json_t *doc)
 {
-    const char *kind = json_member_text(doc, "kind");
-
     if (strncmp(json_member_text(doc, "apiVersion"), "metallb.io/", strlen("metallb.io/")) != 0)
         return false;
     for (enum object_kind k = 0; object_kind_is_config(k); k++) {
-        if (str_eq(kind, object_kind_name(k)))
+        if (str_eq(json_member_text(doc, "kind"), object_kind_name(k)))
             return true;
     }
     return false;
@@ -163,9 +161,9 @@ bool manifest_is_settled(const json_t *doc)
 {
     const char *kind = json_member_text(doc, "kind");
 
-    return str_eq(json_member_text(doc, "apiVersion"), "v1") &&
-           (str_eq(kind, object_kind_name(OBJ_SECRET)) ||
-            str_eq(kind, object_kind_name(OBJ_CONFIG_MAP)));
+    return (str_eq(kind, object_kind_name(OBJ_SECRET)) ||
+            str_eq(kind, object_kind_name(OBJ_CONFIG_MAP))) &&
+           str_eq(json_member_text(doc, "apiVersion"), "v1");
 }
 
 static json_t *with_namespace(json_t *doc, const char *namespace)
@@ -245,27 +243,30 @@ static bool is_frr_configuration(const json_t *doc)
 }
 
 /*
- * Selects the list for a document's faults. Faults of ConfigMaps are ignored, and those of Secrets
- * count only if a BGPPeer refers to the Secret, which is known after all files were read. An
- * FRRConfiguration has no effect, so its faults become warnings.
+ * Faults of ConfigMaps are ignored, and those of Secrets count only if a BGPPeer refers to the
+ * Secret, which is known after all files were read. An FRRConfiguration has no effect, so its
+ * faults become warnings.
  */
-static struct fault_list *faults_for(struct load *l, const json_t *doc, struct fault_list *unread)
+static void take_faults(struct load *l, const json_t *doc, struct fault_list *found)
 {
+    const struct fault *first = found->items;
+
     if (is_frr_configuration(doc))
-        return unread;
-    if (!manifest_is_settled(doc))
-        return &l->faults;
-    return str_eq(json_member_text(doc, "kind"), object_kind_name(OBJ_SECRET)) ? &l->secret_faults
-                                                                               : unread;
+        fault_add_named(&l->warnings, first->kind, first->namespace, first->name,
+                        "it could not be read, and ends with frr-k8s: %s", first->message);
+    else if (!manifest_is_settled(doc))
+        fault_move_all(&l->faults, found);
+    else if (manifest_is_core(doc, OBJ_SECRET))
+        fault_move_all(&l->secret_faults, found);
 }
 
 int load_object(struct load *l, json_t *doc, unsigned line, struct err *err)
 {
     CLEANUP(json_decrefp) json_t *placed = NULL;
-    CLEANUP(fault_list_done) struct fault_list unread = {0};
+    CLEANUP(fault_list_done) struct fault_list faults = {0};
     struct origin origin = {.file = l->file, .line = line};
     enum decode_result result;
-    struct object *o;
+    CLEANUP(object_freep) struct object *o = NULL;
 
     hint_at_old_config(doc, l->file, &l->warnings);
     placed = place(l, doc);
@@ -275,14 +276,14 @@ int load_object(struct load *l, json_t *doc, unsigned line, struct err *err)
         lint_fields(placed, &l->warnings);
     if (l->m->read_live != NULL)
         l->m->hooks->merge_live(l, &placed);
-    result = object_decode(&o, placed, origin, faults_for(l, doc, &unread), err);
-    if (unread.count > 0 && is_frr_configuration(doc))
-        fault_add_named(&l->warnings, unread.items->kind, unread.items->namespace,
-                        unread.items->name, "it could not be read, and ends with frr-k8s: %s",
-                        unread.items->message);
+    result = object_decode(&o, placed, origin, &faults, err);
+    if (faults.count > 0 && l->may_skip && l->m->hooks->skip_invalid(l->m->repository, doc, origin))
+        return 0;
+    if (faults.count > 0)
+        take_faults(l, doc, &faults);
     switch (result) {
     case DECODE_OK:
-        load_add_take(l, o);
+        load_add_take(l, TAKE(o));
         return 0;
     case DECODE_IGNORED:
         if (!lint_kind(doc, origin, &l->warnings))
@@ -578,6 +579,8 @@ static int load_source(struct manifest *m, struct input_bytes *s, struct err *er
     int r;
 
     s->may_be_values = m->hooks != NULL && m->hooks->may_be_values(m->repository, s->name);
+    if (m->hooks != NULL)
+        m->hooks->note_bytes(m->repository, s);
     r = load_text(m, s, err);
     if (r == -EBADMSG || r == -EINVAL)
         hint_at_cause(s, err);
@@ -642,12 +645,12 @@ int manifest_load_entry(struct manifest *m, const char *path, struct err *err)
 
 bool manifest_is_core(const json_t *doc, enum object_kind kind)
 {
-    return str_eq(json_member_text(doc, "apiVersion"), "v1") &&
-           str_eq(json_member_text(doc, "kind"), object_kind_name(kind));
+    return str_eq(json_member_text(doc, "kind"), object_kind_name(kind)) &&
+           str_eq(json_member_text(doc, "apiVersion"), "v1");
 }
 
 bool manifest_is_endpoints(const json_t *doc)
 {
-    return str_eq(json_member_text(doc, "apiVersion"), "v1") &&
-           str_eq(json_member_text(doc, "kind"), "Endpoints");
+    return str_eq(json_member_text(doc, "kind"), "Endpoints") &&
+           str_eq(json_member_text(doc, "apiVersion"), "v1");
 }

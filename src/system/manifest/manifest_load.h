@@ -38,6 +38,7 @@ struct load {
     size_t document_count, document_cap;
     bool skipped[SKIP_REASONS]; /* true if it has a document that is skipped */
     bool has_document;
+    bool may_skip; /* the hook skip_invalid decides on the current document */
 };
 
 /* What a repository does while it is read. */
@@ -46,6 +47,10 @@ struct manifest_hooks {
     int (*load_folder)(struct manifest *m, const char *folder, struct err *err);
     /* True when the document is skipped or decoded later, so that the caller must not decode it. */
     bool (*take)(struct load *l, json_t *doc, unsigned line);
+    /* True when a document with faults is skipped, because it does not matter. */
+    bool (*skip_invalid)(struct repository *r, const json_t *doc, struct origin origin);
+    /* Sees each input before it is parsed. */
+    void (*note_bytes)(struct repository *r, const struct input_bytes *s);
     /* Takes over the content of an input after its last document. */
     void (*commit)(struct repository *r, struct load *l);
     /* Is the current file from a folder? False for one that the user named. */
