@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from lab import lan
-from lab.folder import PATIENCE, Process, binary
+from lab.folder import PATIENCE, Folder, Process, binary, endpoints
 from lab.netns import until
 from lab.programs import Program, finish
 from lab.stored import STORED
@@ -15,16 +15,30 @@ from lab.stored import STORED
 VIP = "192.0.2.10"
 
 
-@pytest.mark.parametrize("state", ["state", "state-absent"])
-def test_the_state_directory_keeps_its_ips(net, tmp_path, state):
-    """Without the state, `aaa` would get the IP that it requests. The copy needs the path at which its manifests are now."""
+def start_with(net, tmp_path, state):
+    """The copy needs the path at which its manifests are now."""
     copy = shutil.copytree(STORED / "run", tmp_path / "run")
     (saved,) = copy.glob(f"{state}/*/ips.json")
     saved.write_text(saved.read_text().replace("/srv", str(copy)))
     lan.build_cable(net)
-    oak = Process(net, "oak", copy / "manifests", f"--state-dir={copy}/{state}").ready()
+    return Process(net, "oak", copy / "manifests", f"--state-dir={copy}/{state}").ready()
+
+
+@pytest.mark.parametrize("state", ["state", "state-absent", "state-held"])
+def test_the_state_directory_keeps_its_ips(net, tmp_path, state):
+    """Without the state, `aaa` would get the IP that it requests."""
+    oak = start_with(net, tmp_path, state)
     assert {s["name"]: s["addresses"] for s in oak.status()["services"]} == {
         "aaa": [], "api": ["198.18.0.11"], "web": ["198.18.0.10", "2001:db8::a:10"]}
+    oak.stop()
+
+
+def test_the_state_directory_keeps_its_hold(net, tmp_path):
+    """The host has no address, so it cannot check the IP of `api`."""
+    oak = start_with(net, tmp_path, "state-held")
+    Folder(str(tmp_path / "run" / "manifests")).put("slices.yaml", endpoints("api", ["oak"]), endpoints("web", ["oak"]))
+    oak.until_log("event=serviceAnnounced", "default/web")
+    assert "198.18.0.11" not in [each["address"] for each in oak.status()["announcing"]]
     oak.stop()
 
 
