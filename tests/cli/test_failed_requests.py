@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """A request that no pool can meet takes no IP away, and `check`, `plan` and `explain` name it."""
+# ruff: noqa: F811
 import pytest
-from manifests import cluster, endpoints, l2, pool, ready, service
+from manifests import endpoints, l2, node, pool, ready, service
+from test_causes import cluster, server  # noqa: F401 - fixtures
 
 IPS, POOL, MARK = "metallb.io/loadBalancerIPs", "metallb.io/address-pool", "metallb.io/ip-allocated-from-pool"
 HELD, FREE, TYPO = "192.0.2.242", "192.0.2.243", "192.0.2.24"
@@ -12,7 +14,7 @@ def annotated(made, annotations):
     return made
 
 
-BASE = [*cluster(), l2(), endpoints("web", ready()),
+BASE = [node("n1"), l2(), endpoints("web", ready()),
         annotated(pool("home", "192.0.2.240-192.0.2.249"), {"steellb.io/reserve": "192.0.2.249=default/mail"}),
         pool("spare", "203.0.113.0/29", autoAssign=False), pool("six", "2001:db8::/120", autoAssign=False),
         pool("lab", "198.51.100.0/29", serviceAllocation={"namespaces": ["lab"]})]
@@ -59,7 +61,13 @@ def test_check_warns(steellb, write, request_, reason):
 @FAILURES
 def test_plan_does_not_approve(against, request_, reason):
     result = against([*BASE, web({IPS: HELD})], [*BASE, web(request_)])
-    assert "so it keeps its IP" in result.out and reason in result.out and "->" not in result.out, result.out
+    assert result.status == 1 and "so it keeps its IP" in result.out and reason in result.out and "->" not in result.out, result.out
+
+
+def test_status_names_the_request(cluster):
+    cluster.service(loadBalancerIP=TYPO)
+    for command in (["status"], ["explain", "web"], ["check"]):
+        assert f'its request for "{TYPO}" cannot be met, so it keeps its IP' in " ".join(cluster.ask(*command).out.split()), command
 
 
 def test_an_earlier_failure_blocks_no_other_change(against):
@@ -86,7 +94,7 @@ def test_no_false_warning(steellb, write, objects):
 
 
 def test_an_ip_that_leaves_its_pool_is_lost(against):
-    result = against([*BASE, web({IPS: HELD})], [*cluster(), l2(), pool("home", FREE + "/32"), web({IPS: HELD})])
+    result = against([*BASE, web({IPS: HELD})], [node("n1"), l2(), pool("home", FREE + "/32"), web({IPS: HELD})])
     assert result.status == 3 and f"{HELD} -> no address" in result.out
 
 
@@ -109,7 +117,7 @@ def test_several_ips_stay_in_one_pool(addresses):
 @pytest.mark.parametrize("request_", [{IPS: TYPO}, {IPS: "x"}, {POOL: "node"}])
 def test_node_ips_stay(steellb, write, request_):
     status = {"addresses": [{"type": "InternalIP", "address": "192.0.2.11"}], "conditions": [{"type": "Ready", "status": "True"}]}
-    objects = [{**cluster("n1")[0], "status": status}, annotated(pool("nodes"), {"steellb.io/from-nodes": ""}),
+    objects = [{**node("n1"), "status": status}, annotated(pool("nodes"), {"steellb.io/from-nodes": ""}),
                web({MARK: "nodes", **request_}, "192.0.2.11")]
     result = steellb("plan", "-f", write("all.yaml", *objects))
     assert "default/web  192.0.2.11" in result.out and "so it keeps its IP" in result.out, result.out

@@ -91,7 +91,7 @@ def test_requests_in_values(compare, source):
     assert outcome(compare, old, ([SMALLER, l2()], files)) == (3, [("loses", "192.0.2.240", None)])
     assert outcome(compare, old, ([HOME], files)) == (3, [("unannounced", "192.0.2.240", None)])
     assert outcome(compare, old, ([HOME, l2()], source("192.0.2.241"))) == (3, [("moves", "192.0.2.240", "192.0.2.241")])
-    assert outcome(compare, old, ([HOME, l2()], source("198.51.100.1"))) == (4, [])
+    assert outcome(compare, old, ([HOME, l2()], source("198.51.100.1"))) == (1, [])
     assert outcome(compare, ([SMALLER, l2()], files), old) == (0, [("gets", None, "192.0.2.240")])
 
 
