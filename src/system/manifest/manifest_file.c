@@ -319,8 +319,8 @@ static void duplicate_fault(struct fault_list *faults, const struct object *firs
     if (o->kind != OBJ_IP_ADDRESS_POOL && *o->meta.namespace != '\0')
         text_printf(&name, "%s/", o->meta.namespace);
     text_add(&name, o->meta.name);
-    fault_add(faults, o, "duplicate definition of %s \"%s\": %s:%u and %s:%u", what,
-              text_str(&name), first->origin.file, first->origin.line, o->origin.file,
+    fault_add(faults, o, "duplicate definition of %s \"%s\": %s:%u and %s:%u; remove one of them",
+              what, text_str(&name), first->origin.file, first->origin.line, o->origin.file,
               o->origin.line);
 }
 

@@ -343,16 +343,19 @@ static void test_namespaces(void **state)
 static const struct row duplicate_rows[] = {
     {"pool", POOL("p") "---\n" POOL("p"), NULL,
      "IPAddressPool " NS "/p @a:1\n"
-     "F IPAddressPool/" NS "/p duplicate definition of pool \"p\": a:1 and a:5\n"},
+     "F IPAddressPool/" NS
+     "/p duplicate definition of pool \"p\": a:1 and a:5; remove one of them\n"},
     {"across files", SERVICE("s"), "\n" SERVICE("s"),
      "Service default/s @a:1\n"
-     "F Service/default/s duplicate definition of Service \"default/s\": a:1 and b:2\n"},
+     "F Service/default/s duplicate definition of Service \"default/s\": a:1 and b:2; remove one of them\n"},
     {"of no namespace", CORE("Node", "a"), CORE("Node", "b"),
-     "Node /x @a:1\nF Node//x duplicate definition of Node \"x\": a:1 and b:1\n"},
+     "Node /x @a:1\nF Node//x duplicate definition of Node \"x\": a:1 and b:1; remove one of them\n"},
     {"three times", POOL("p"), POOL("p") "---\n" POOL("p"),
      "IPAddressPool " NS "/p @a:1\n"
-     "F IPAddressPool/" NS "/p duplicate definition of pool \"p\": a:1 and b:1\n"
-     "F IPAddressPool/" NS "/p duplicate definition of pool \"p\": a:1 and b:5\n"},
+     "F IPAddressPool/" NS
+     "/p duplicate definition of pool \"p\": a:1 and b:1; remove one of them\n"
+     "F IPAddressPool/" NS
+     "/p duplicate definition of pool \"p\": a:1 and b:5; remove one of them\n"},
     {"other namespace, other kind", CORE("Service", "a") "---\n" CORE("Pod", "a"),
      CORE("Service", "b"), "Service a/x @a:1\nService b/x @b:1\nPod a/x @a:5\n"},
     {"what is not about load balancing", CORE("Namespace", "") "---\n" CORE("ConfigMap", NS),
@@ -410,7 +413,8 @@ static const struct row unread_rows[] = {
      "BGPPeer " NS "/r @b:1\nSecret " NS "/s @a:6\n"},
     {"two passwords", SECRET("s", "eA==") "---\n" SECRET("s", "eQ=="), PEER("s"),
      "BGPPeer " NS "/r @b:1\nSecret " NS "/s @a:6\n"
-     "F Secret/" NS "/s duplicate definition of Secret \"" NS "/s\": a:1 and a:6\n"},
+     "F Secret/" NS "/s duplicate definition of Secret \"" NS
+     "/s\": a:1 and a:6; remove one of them\n"},
 };
 
 static void test_unread(void **state)
@@ -435,7 +439,7 @@ static const struct row pin_rows[] = {
      "Service default/s @a:1\nW Service/default/t pinned, but there is no such Service\n"},
     {"pinned twice", SERVICE("s"), PIN("s", "192.0.2.1") "---\n" PIN("s", "192.0.2.2"),
      "Service default/s @a:1 192.0.2.1\n"
-     "F Service/default/s duplicate definition of pinned Service \"default/s\": b:1 and b:6\n"},
+     "F Service/default/s duplicate definition of pinned Service \"default/s\": b:1 and b:6; remove one of them\n"},
     {"pinned: false",
      "apiVersion: v1\nkind: Service\nmetadata: {name: s, annotations: {steellb.io/pinned: "
      "\"false\"}}\n" STATUS("192.0.2.9"),
