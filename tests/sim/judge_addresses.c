@@ -164,12 +164,10 @@ static unsigned pools_of(const struct service_facts *s)
     return pools;
 }
 
-/* A Service with several addresses belongs to the pool of one that it requests, even if it does not
- * get that one. A request may be a host part. */
-static unsigned requested_pools(const struct service_facts *s)
+/* Those that are in a pool. A request may be a host part. */
+static struct service_facts requested_ips(const struct service_facts *s)
 {
-    const char *list =
-        s->wanted > 1 ? json_annotation(s->object->json, "metallb.io/" ANNOTATION_IPS) : NULL;
+    const char *list = json_annotation(s->object->json, "metallb.io/" ANNOTATION_IPS);
     CLEANUP(xfreep) char *copy = xstrdup(list != NULL ? list : "");
     struct service_facts asked = {0};
 
@@ -188,7 +186,29 @@ static unsigned requested_pools(const struct service_facts *s)
                 asked.ips[asked.ip_count++] = whole;
         }
     }
+    return asked;
+}
+
+/* A Service with several addresses belongs to the pool of one that it requests, even if it does not
+ * get that one. */
+static unsigned requested_pools(const struct service_facts *s)
+{
+    const struct service_facts asked = s->wanted > 1 ? requested_ips(s) : (struct service_facts){0};
+
     return pools_of(&asked);
+}
+
+/* Whether it has other addresses than it requests from the pool. */
+static bool awaits_pool(const struct service_facts *s, int pool)
+{
+    const char *name = json_annotation(s->object->json, "metallb.io/" ANNOTATION_POOL);
+    const struct service_facts asked = requested_ips(s);
+
+    for (size_t i = 0; i < asked.ip_count; i++) {
+        if (pool_of_address(asked.ips[i]) == pool && !service_has(s, asked.ips[i]))
+            return true;
+    }
+    return name != NULL && index_of_name(name, POOLS) == pool && pool_of_address(s->ips[0]) != pool;
 }
 
 /* Whether `now` has the addresses of `was`, in their order. */
@@ -374,8 +394,21 @@ static bool changes_only_ipv6(const struct api_change *c)
            json_equal(before, after);
 }
 
+/* A request that has failed takes effect once its pool can meet it. */
+static void note_awaited(int pool)
+{
+    for (int service = 0; service < SERVICES; service++) {
+        const struct service_facts *s = &facts()->services[service];
+
+        if (s->ip_count + s->node_ip_count > 0 && awaits_pool(s, pool))
+            state.edited_services |= 1U << service;
+    }
+}
+
 static void on_pool_changed(const struct api_change *c, int pool)
 {
+    if (c->author == NULL || differs_at(c, ANNOTATION_PREFIX))
+        note_awaited(pool);
     if (c->before == NULL || c->after == NULL ||
         !json_equal(json_at(c->before->json, "spec"), json_at(c->after->json, "spec")) ||
         (c->author == NULL && differs_at(c, ANNOTATION_PREFIX))) {

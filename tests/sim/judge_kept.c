@@ -193,9 +193,14 @@ bool requests_addresses(const struct service_facts *s)
 static bool wants_back(const struct kept *k)
 {
     const struct service_facts *s = &facts()->services[k->service];
+    const char *pool;
 
-    return s->object == NULL || (requests_are_same(s->object, k->deleted) &&
-                                 !requests_addresses(s) && (state.listed & 1U << k->service) == 0);
+    if (s->object == NULL)
+        return true;
+    pool = json_annotation(s->object->json, "metallb.io/" ANNOTATION_POOL);
+    return requests_are_same(s->object, k->deleted) && !requests_addresses(s) &&
+           (pool == NULL || index_of_name(pool, POOLS) == k->pool) &&
+           (state.listed & 1U << k->service) == 0;
 }
 
 /* It may have joined the Service before the controller saw the deletion. */
