@@ -326,12 +326,59 @@ def test_what_if_has_the_result_of_plan(page, steellb, manifests, write, status,
     assert (shown["exitStatus"], shown["output"]) == (planned.status, planned.out) and planned.status == status
 
 
+def release(ip, **metadata):
+    return {"apiVersion": "helm.toolkit.fluxcd.io/v2", "kind": "HelmRelease", "metadata": {"name": "ingress", **metadata},
+            "spec": {"values": {"service": {"type": "LoadBalancer", "annotations": {"metallb.io/loadBalancerIPs": ip}}},
+                     "valuesFrom": [{"kind": "ConfigMap", "name": "settings"}]}}
+
+
+def settings(text):
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "settings"}, "data": {"values.yaml": text}}
+
+
+def deployment(app):
+    return {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "db"},
+            "spec": {"selector": {"matchLabels": {"app": app}}, "template": {"metadata": {"labels": {"app": app}}}}}
+
+
+def unplaced(made):
+    del made["metadata"]["namespace"]
+    return made
+
+
+@pytest.mark.parametrize("change", [
+    [release("192.0.2.247")], [release("198.51.100.1"), service("new")], [home("192.0.2.240/30", avoidBuggyIPs=True)],
+    [settings("service: {loadBalancerIP: 192.0.2.246}")], [deployment("other")], [deployment("db") | {"status": {}}],
+    [unplaced(service("db", loadBalancerIP="192.0.2.245"))],
+    [metallb("IPAddresPool", "more", addresses=["192.0.2.0/30"]), service("new")], [release("192.0.2.246", name="second")],
+    [metallb("IPAddressPool", "more", version="v9", addresses=["192.0.2.0/30"])]],
+    ids=["chart", "no pool", "smaller", "values", "workload", "same Pods", "kustomized", "misspelled", "new chart", "version"])
+def test_what_if_agrees_with_plan_on_a_repository(web, steellb, write, tmp_path, change):
+    def name(o):
+        return o["kind"], o["metadata"]["name"]
+
+    def checkout(side, edited):
+        app = [release("192.0.2.248"), settings("replicas: 1"), deployment("db"),
+               unplaced(service("db", selector={"app": "db"}, loadBalancerIP="192.0.2.244"))]
+        (tmp_path / side / "app").mkdir(parents=True)
+        write(f"{side}/app/kustomization.yaml", {"namespace": "shop", "resources": ["app.yaml"]})
+        write(f"{side}/app/app.yaml", *(edited.pop(name(o), o) for o in app))
+        write(f"{side}/in.yaml", *[edited.pop(name(o), o) for o in objects()], *edited.values())
+        return tmp_path / side
+
+    old, new = checkout("old", {}), checkout("new", {name(o): o for o in change})
+    planned = steellb("plan", "-R", "-o", "json", "--against", old, "-f", new)
+    shown = web("--no-open", "-R", "-f", old).what_if(pasted="\n---\n".join(map(json.dumps, change)))
+    assert shown["exitStatus"] == planned.status and "nothing changes" not in shown["output"], shown["output"]
+    for key in ("addresses", "requests", "configuration", "owners"):
+        assert shown["diff"].get(key) == planned.json.get(key)
+
+
 @pytest.mark.parametrize("change, caveat", [
     ([home("192.0.2.240/28", avoidBuggyIPs=True)], None),
     ([service("web", kind="ClusterIP")], "releases"),
     ([metallb("IPAddressPool", "home", namespace="shop", addresses=["192.0.2.0/30"])], "ignored"),
-    ([metallb("IPAddresPool", "home", addresses=["192.0.2.0/30"])], "ignored"),
-    ([metallb("IPAddressPool", "home", version="v9", addresses=["192.0.2.0/30"])], "ignored"),
+    ([{"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "web"}}], "ignored"),
     ([service("web"), metallb("IPAddressPool", "home", namespace="shop", addresses=["192.0.2.0/30"])], "warns"),
     ([service("new")], "warns"),
     ([service("web", externalTrafficPolicy="Local")], "reroutes")])

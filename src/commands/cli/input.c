@@ -3,6 +3,7 @@
 
 #include "base/flags.h"
 #include "base/text.h"
+#include "cli/input_edit.h"
 #include "cli/input_live.h"
 #include "config/config.h"
 #include "model/annotations.h"
@@ -36,6 +37,7 @@ NODISCARD static int input_load(struct manifest *m, const struct path_list *path
 
 int input_read(struct input *ret, const struct input_files *what, struct err *err)
 {
+    CLEANUP(arena_freep) struct arena *for_edit = arena_new();
     CLEANUP(input_done) struct input in = {0};
     int r;
 
@@ -43,6 +45,8 @@ int input_read(struct input *ret, const struct input_files *what, struct err *er
     repository_set_options(&in.manifest, what->lb_class, what->compares, what->before);
     in.manifest.recurses = what->paths->recurses;
     in.manifest.variant = what->variant;
+    if (what->edit != NULL)
+        input_edit_sources(&in.manifest, what->edit, for_edit);
     r = input_load(&in.manifest, what->paths, err);
     if (r < 0)
         return r;

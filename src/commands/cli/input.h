@@ -27,6 +27,7 @@ struct input_files {
     bool compares;                        /* with other files */
     size_t variant;                       /* see struct manifest */
     const struct unrendered_list *before; /* see repository_set_options */
+    const struct path_list *edit;         /* see cli/input_edit.h; or NULL */
 };
 
 /* Reads files without making a plan. -errno with `err` when a path cannot be read; *ret is not set
@@ -89,6 +90,7 @@ void input_done(struct input *in); /* accepts a zeroed one */
 struct question {
     struct input below; /* the cluster, or the files of --against; zeroed without */
     struct input files; /* the files of -f, applied to the cluster if any; zeroed without */
+    const struct path_list *edit; /* may be set before the reading: applies to the files of -f */
 };
 
 /* Reads the input. Returns the objects that the command operates on: the files if any were given,

@@ -2,6 +2,7 @@
 /* struct question of cli/input.h: which files and which cluster a command reads. */
 #include "base/text.h"
 #include "cli/input.h"
+#include "cli/input_edit.h"
 #include "cli/plan_diff.h"
 
 #include <errno.h>
@@ -62,7 +63,10 @@ NODISCARD static int ask_files(struct question *q, const struct cli_options *o, 
         }
     }
     what.paths = &o->files;
+    what.edit = q->edit;
     r = input_read(&q->files, &what, err);
+    if (r == 0 && q->edit != NULL)
+        r = input_edit_objects(&q->files, q->edit, what.lb_class, err);
     if (r < 0)
         return r;
     fault_move_all(&q->files.manifest.assumed, &q->below.manifest.assumed); /* concerns both */
@@ -124,7 +128,7 @@ const struct input *question_read_worst(struct question *ret, const struct cli_o
     worst = weight_of(ret);
     changed = worst != CHANGES_NOTHING;
     for (size_t variant = 1; variant < count; variant++) {
-        CLEANUP(question_done) struct question other = {0};
+        CLEANUP(question_done) struct question other = {.edit = ret->edit};
         enum weight weight;
 
         if (ask_files(&other, o, variant, err) < 0)

@@ -1,52 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The source for files alone. They are read as `steellb plan` reads them, at each update. */
 #include "cli/explain_print.h"
-#include "repository/repository.h"
 #include "web/web_source.h"
-
-/* --- a change of files --- */
-
-static void drop_replaced(struct fault_list *list, const struct store *by)
-{
-    CLEANUP(fault_list_done) struct fault_list dropped = {0};
-    size_t kept = 0;
-
-    dropped.items = xcalloc(list->count + 1, sizeof(*dropped.items));
-    for (size_t i = 0; i < list->count; i++) {
-        const struct fault *f = &list->items[i];
-
-        if (store_find_named(by, f->kind, f->namespace, f->name) != NULL)
-            dropped.items[dropped.count++] = list->items[i];
-        else
-            list->items[kept++] = list->items[i];
-    }
-    list->count = kept;
-}
-
-int web_files_apply(struct input *in, const struct path_list *files, const char *lb_class,
-                    struct err *err)
-{
-    const struct input_files what = {
-        .paths = files, .namespace = in->manifest.namespace, .lb_class = lb_class};
-    CLEANUP(input_done) struct input change = {0};
-    struct manifest *to = &in->manifest, *from = &change.manifest;
-    int r = input_read(&change, &what, err);
-
-    if (r < 0)
-        return r;
-    drop_replaced(&to->faults, from->store);
-    drop_replaced(&to->warnings, from->store);
-    fault_move_all(&to->faults, &from->faults);
-    fault_move_all(&to->warnings, &from->warnings);
-    for (size_t i = 0; i < repository_unrendered(from)->count; i++)
-        fault_add(&to->warnings, NULL,
-                  "%s is not rendered, and its effect is not shown: use `steellb plan --against`",
-                  repository_unrendered(from)->items[i].name);
-    store_move_all(to->store, from->store);
-    return 0;
-}
-
-/* --- the source --- */
 
 NODISCARD static int read_files(struct input *ret, const struct cli_options *o, struct err *err)
 {
@@ -84,17 +39,15 @@ static json_t *history(const struct web_source *s, const char *key)
     return json_null();
 }
 
-/* Both sides are read anew, since what is assumed about the cluster depends on both. */
+/* This is `steellb plan --against`, with the edit in the new files. */
 static const struct plan *change(struct question *ret, const struct web_source *s,
                                  const struct path_list *files, struct err *err)
 {
-    const struct cli_options *o = s->options;
+    struct cli_options o = *s->options;
 
-    if (read_files(&ret->below, o, err) < 0 || read_files(&ret->files, o, err) < 0 ||
-        web_files_apply(&ret->files, files, o->plan.lb_class, err) < 0)
-        return NULL;
-    input_evaluate_files(&ret->files, &ret->below, &o->plan);
-    return ret->below.plan;
+    o.against = o.files;
+    ret->edit = files;
+    return question_read_worst(ret, &o, err) != NULL ? ret->below.plan : NULL;
 }
 
 struct web_source *web_files_new(const struct cli_options *o)

@@ -64,11 +64,6 @@ void web_source_take(struct web_source *s, struct input *in, const struct err *e
  * shows. The verdict is then taken from who announces. */
 void web_follow_announcers(const struct web_source *s, struct plan_steps *h);
 
-/* Reads the files into `in`, which has no plan yet; their objects replace those of the same name.
- */
-NODISCARD int web_files_apply(struct input *in, const struct path_list *files, const char *lb_class,
-                              struct err *err);
-
 /* Converts the changes of cli/status_history.h for the page, without those of other parts than
  * `key`. Accepts NULL, which gives null. */
 json_t *web_history_take(json_t *changes_take, const char *key);

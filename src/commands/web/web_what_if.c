@@ -120,7 +120,7 @@ static const char *caveat_of(const struct diff *d, const struct path_list *files
         if (d->addresses[i].to_count == 0)
             return "releases";
     }
-    if (!has_object_from(d->new->store, files))
+    if (!has_object_from(d->new->store, files) && (d->old->is_cluster || diff_is_empty(d)))
         return "ignored";
     if (d->old->cfg == NULL)
         return "corrects";
