@@ -34,6 +34,8 @@ struct conflict_probes_options {
     void (*gateways_changed)(void *arg);
     /* Adds the IPs of the nodes that have no live speaker. May be NULL. */
     void (*list_nodes)(void *arg, struct ip_list *to);
+    /* Whether even the first probe must go unanswered three times. May be NULL. */
+    bool (*needs_proof)(void *arg, const void *holder, struct ip ip);
     const struct pool *(*pool_of)(void *arg, struct ip ip); /* NULL: the IP is in no pool */
     void *arg;
 };

@@ -30,6 +30,7 @@ struct known_hosts *known_hosts_new(const struct known_hosts_options *options);
 /* Call it before the prober is freed. Accepts and returns NULL. */
 struct known_hosts *known_hosts_free(struct known_hosts *k);
 
-/* Identifies a host that has answered for `ip` on that interface. Asks if the results are old. */
+/* Identifies a host that has answered for `ip` on that interface. It asks again if the results are
+ * old. Those about proxies must be younger than `since`, unless they show this host to be one. */
 enum host_identity known_hosts_look(struct known_hosts *k, uint32_t ifindex, struct ip ip,
-                                    const uint8_t mac[ETH_ALEN]);
+                                    const uint8_t mac[ETH_ALEN], struct mono since);

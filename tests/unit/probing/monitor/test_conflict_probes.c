@@ -290,6 +290,21 @@ static void a_proxy_that_starts_late_ends_the_hold(void **state)
     assert_string_equal(told(f), V4 " free\n");
 }
 
+/* The test for the first host has just found no proxy. */
+static void a_proxy_that_has_just_started_causes_no_hold(void **state)
+{
+    struct fixture *f = *state;
+
+    f->hosts[ELM].ips[0] = ip(V4);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V4)), CONFLICT_PROBING);
+    pass(f, 1000);
+    assert_string_equal(told(f), V4 " taken by 02:00:00:00:00:0e\n");
+    f->hosts[ROUTER].is_proxy = true;
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip("192.0.2.242")), CONFLICT_PROBING);
+    pass(f, 300);
+    assert_string_equal(told(f), "192.0.2.242 free\n");
+}
+
 /* The host misses the first two requests. */
 static void a_proxy_hides_no_host(void **state)
 {
@@ -463,6 +478,7 @@ int main(void)
         TEST(a_host_with_the_whole_pool_is_no_proxy),
         TEST(a_subnet_without_far_addresses_has_no_proxy),
         TEST(a_proxy_that_starts_late_ends_the_hold),
+        TEST(a_proxy_that_has_just_started_causes_no_hold),
         TEST(a_proxy_hides_no_host),
         TEST(checks_end_with_any_number_of_hosts),
         TEST(the_holder_goes_meanwhile),
