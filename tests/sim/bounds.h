@@ -193,6 +193,7 @@
  *                   on it that has endpoints.
  *   L4-detour       It lacks a serving Pod of one, and another  Dual stack, remote nodes, a doubted
  *                   allowed node has ready ones of all.         or drained node.
+ *   H1-*            See judge_holds.h, which also has the excuses that other hosts give.
  *   process-*       A process crashes, never waits, ends by     A controller may end by itself.
  *                   itself, or outlasts SIGTERM by 30 s.
  */

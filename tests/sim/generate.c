@@ -63,8 +63,9 @@ enum kind {
     NODE_IPS,
     ROUTER,
     OUTSIDE,
+    STRANGERS,
 };
-enum { KINDS = OUTSIDE + 1, UNDOS_MAX = 8, CHOICES_MAX = 120 };
+enum { KINDS = STRANGERS + 1, UNDOS_MAX = 8, CHOICES_MAX = 120 };
 
 struct generator {
     struct script *script;
@@ -436,6 +437,8 @@ static const struct {
     [NODE_IPS] = {"host-ips", 10},
     [ROUTER] = {"router", 10},
     [OUTSIDE] = {"outside", 12},
+    [STRANGERS] = {"strangers",
+                   0}, /* only with --always, so that fixed seeds keep their histories */
 };
 
 /* A step is used if both its kinds are. `undo` follows a few steps later. */
@@ -704,6 +707,8 @@ void script_generate(struct script *h, uint64_t seed, size_t steps,
         wait_for_calm(&g, CALM_NS + SECONDS(1));
         add_line(&g, "wait cluster");
     }
+    if (g.uses[STRANGERS])
+        script_add_strangers(h, seed);
 }
 
 void kinds_print(FILE *to)

@@ -21,4 +21,7 @@ void script_generate(struct script *h, uint64_t seed, size_t steps,
 /* A healthy cluster, then one fault or rollout, with steps `ask` at random times. */
 void script_generate_incident(struct script *h, uint64_t seed);
 
+/* Inserts a few steps `host`. */
+void script_add_strangers(struct script *h, uint64_t seed);
+
 void kinds_print(FILE *to);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The rules L1 to L4 of bounds.h: limits that hold while other rules have an excuse. */
+#include "judge_holds.h"
 #include "judge_int.h"
 
 #include "base/text.h"
@@ -272,6 +273,6 @@ void liveness_look(const struct circumstances *c, const struct address *a, const
     check_dead_best(c, a);
     check_gap(c, a, s, LAYER2);
     check_gap(c, a, s, BGP);
-    if (calm_for() > CALM_NS && c->is_configured)
+    if (calm_for() > CALM_NS && c->is_configured && !holds_may_delay(a))
         check_calm(c, a, s);
 }

@@ -14,6 +14,7 @@
 #include "proxy.h"
 #include "router.h"
 #include "sockets.h"
+#include "strangers.h"
 #include "wire.h"
 
 #include <errno.h>
@@ -152,7 +153,7 @@ enum addr_filter_mode addr_filter_mode(const struct addr_filter *f)
 /* --- the switch --- */
 
 struct frame {
-    int from;
+    int from;   /* HOSTS: a stranger */
     int origin; /* it differs from `from` if the router has forwarded the packet */
     size_t len;
     uint8_t bytes[];
@@ -326,7 +327,9 @@ static void on_frame(void *arg)
     bool is_for_all = (f->bytes[0] & 1) != 0;
     const bool is_routed = f->origin != f->from; /* it also reaches a remote node */
 
-    if (claim.family != IP_NONE && is_for_all) {
+    if (target.family != IP_NONE && f->from < NODES_MAX)
+        strangers_hear(f->bytes, f->len, target);
+    if (claim.family != IP_NONE && is_for_all && f->from != HOSTS) {
         struct address *a = wire_address(claim);
 
         if (a->neighbour != f->from)
@@ -349,6 +352,11 @@ static void transmit(int from, const uint8_t *bytes, size_t len)
 {
     if (has_frames(from, bytes))
         clock_after(FRAME_NS, on_frame, frame_new(from, bytes, len));
+}
+
+void lan_send_from_stranger(const uint8_t *frame, size_t len, int64_t delay)
+{
+    clock_after(delay, on_frame, frame_new(HOSTS, frame, len));
 }
 
 /* --- packet sockets --- */

@@ -51,7 +51,8 @@ struct options {
 /* Shared by the jobs. */
 struct tally {
     _Atomic int64_t begun, histories, failures, steps, simulated_s;
-    _Atomic uint64_t looks, looks_split, looks_blind, rests, moves, applied[APPLIED_KINDS];
+    _Atomic uint64_t looks, looks_split, looks_blind, looks_held, rests, moves,
+        applied[APPLIED_KINDS];
     _Atomic size_t failed_seed_count;
     int64_t failed_seeds[SEEDS_MAX]; /* the first ones */
     _Atomic bool is_locked;
@@ -98,6 +99,7 @@ static void add_to_tally(struct tally *t, const struct verdict *v)
     t->looks += v->looks;
     t->looks_split += v->looks_split;
     t->looks_blind += v->looks_blind;
+    t->looks_held += v->looks_held;
     t->rests += v->rests;
     t->moves += v->moves;
     for (int i = 0; i < APPLIED_KINDS; i++)
@@ -274,6 +276,8 @@ static void print_tally(const struct tally *t, double seconds)
            " moves; time with an excuse for N1: %.0f%%, for some gap: %.0f%%\n",
            (int64_t)t->steps, (int64_t)t->simulated_s, (uint64_t)t->rests, (uint64_t)t->moves,
            share(t->looks_split, t->looks), share(t->looks_blind, t->looks));
+    if (t->looks_held > 0)
+        printf("looks at an IP that H1 protects: %" PRIu64 "\n", (uint64_t)t->looks_held);
     print_applied(t);
     printf("%" PRId64 " histories in %.1f s, %.1f a second, %.1f ms of CPU each: %" PRId64
            " failed",
