@@ -94,6 +94,8 @@ def test_an_invalid_range_admits_nobody(site, bad):
     site.folder.put("web.yaml", web("IPv4", "IPv6", **bad), *others)
     site.run.until_log("default/web", "is not a CIDR, so no client may connect")
     site.expect(both(INSIDE, None) | both(OUTSIDE, None) | {Attempt(CLIENT6, VIP6, 22): None})
+    said = site.explain("-v")
+    assert "default/web does not answer" in said and "is not a CIDR" in said and "nly clients in" not in said
     checked = steellb("check", "-f", site.folder.path)
     assert checked.returncode == 1 and "default/web" in checked.stdout and "is not a CIDR" in checked.stdout
 
@@ -140,3 +142,28 @@ def test_a_port_that_the_slice_lacks(site):
     words = 'lists no TCP port with the name "t"'
     site.run.until_log("port 22 lacks endpoints")
     assert words in steellb("check", "-f", site.folder.path).stdout
+    assert "is degraded" in site.explain() and words in site.explain()
+
+
+def test_fields_without_their_usual_effect_are_named(site):
+    site.start(web(), backend())
+    assert " warning " not in site.run.log() and "Warning" not in site.explain()
+    odd = web(ports=[{"name": "t", "port": 22, "nodePort": 30022, "targetPort": "ssh"}, {"name": "s", "port": 9, "protocol": "SCTP"}],
+              externalIPs=["198.51.100.1"], trafficDistribution="PreferSameNode", sessionAffinity="ClientIP", externalTrafficPolicy="Local")
+    odd["metadata"]["labels"] = {"service.kubernetes.io/service-proxy-name": "other"}
+    named = {**slice_of("web", "names", ["db.example"]), "addressType": "FQDN"}
+    site.folder.put("web.yaml", odd, backend(hints={"forNodes": [{"name": "oak"}]}), named)
+    for words in ("nodePort", "9/SCTP", "spec.externalIPs is not forwarded", "trafficDistribution", "sessionAffinity", "service-proxy-name",
+                  "externalTrafficPolicy: Local", "hints of EndpointSlice web-v4", "web-names is not used", "targetPort that is a name"):
+        site.run.until_log("default/web", words)
+        assert words in site.explain()
+
+
+@pytest.mark.parametrize("ranges", [{"loadBalancerSourceRanges": [RANGE]}, {"annotations": {ANNOTATION: RANGE}}],
+                         ids=["field", "annotation"])
+def test_nothing_claims_a_restriction_without_forward(site, ranges):
+    site.start(web(**ranges), backend(), args=())
+    site.run.until_log("default/web", "has no effect without --forward")
+    assert "any client may connect" in site.explain()
+    for said in (site.explain("-v"), site.explain("-o", "json"), steellb("explain", "web", "-v", "-f", site.folder.path).stdout):
+        assert "only clients" not in said.lower()

@@ -154,6 +154,7 @@ struct holdings status_holdings(const json_t *status, struct arena *a)
 void status_take_input(struct plan_options *how, const json_t *status, struct arena *a)
 {
     const json_t *services = json_object_get(status, "services");
+    const json_t *told = json_object_get(status, "evaluation");
     const struct holdings held = status_holdings(status, a);
     struct known k = {status, arena_calloc(a, json_array_size(services), sizeof(json_t *)), 0};
 
@@ -164,6 +165,9 @@ void status_take_input(struct plan_options *how, const json_t *status, struct ar
             k.failing[k.failing_count++] = entry;
     }
     how->agreed = arena_memdup(a, &held, sizeof(held));
+    how->forward = json_is_true(json_object_get(told, "forwardsAll"))     ? FORWARD_ALL
+                   : json_is_true(json_object_get(told, "forwardsLocal")) ? FORWARD_LOCAL
+                                                                          : FORWARD_NO;
     how->node_known = know_node;
     how->arg = arena_memdup(a, &k, sizeof(k));
 }

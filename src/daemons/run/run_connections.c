@@ -156,10 +156,10 @@ static const struct dnat_clients *clients_of(struct string_list ranges, enum ip_
 static void add_service(struct collector *c, const struct decide_service *s)
 {
     const struct service *service = &s->service->service;
-    const struct string_list ranges = source_ranges_declared(s->service, c->arena);
 
     for (size_t i = 0; i < s->addr_count; i++) {
-        const struct dnat_clients *clients = clients_of(ranges, s->addrs[i].family, c->arena);
+        const struct dnat_clients *clients =
+            clients_of(service->source_ranges, s->addrs[i].family, c->arena);
 
         for (size_t k = 0; k < service->port_count; k++) {
             struct dnat_rule f = {.ip = s->addrs[i],

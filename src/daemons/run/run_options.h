@@ -10,12 +10,6 @@
 
 #define DEFAULT_STATE_DIR "/var/lib/steellb"
 
-enum forward_mode {
-    FORWARD_NO,
-    FORWARD_LOCAL, /* to endpoints on this node */
-    FORWARD_ALL,   /* to those of all nodes */
-};
-
 /* The shell command that prints a new key for --secret-file. */
 #define MAKE_KEY_COMMAND "head -c 32 /dev/urandom | base64"
 

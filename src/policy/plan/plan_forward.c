@@ -70,7 +70,7 @@ static void check_ranges(const struct plan *p, const struct object *o, struct fa
             !unrendered_has_placeholder(p->unrendered, text))
             fault_add(to, o, "%s: \"%s\" is not a CIDR%s; write it like 192.0.2.0/24",
                       ranges_field(o), excerpt_of(text).s,
-                      to == &p->warnings ? ", so no client may connect" : "");
+                      p->forward != FORWARD_NO ? ", so no client may connect" : "");
     }
 }
 
@@ -80,6 +80,105 @@ static bool may_have_ranges(const struct object *o)
            !str_empty(label_find(&o->meta.annotations, ANNOTATION_SOURCE_RANGES));
 }
 
+static const struct object *with_enforced_ranges(struct plan *p, const struct object *o)
+{
+    struct object *copy = arena_memdup(p->arena, o, object_size(o->kind));
+
+    copy->service.source_ranges =
+        p->forward != FORWARD_NO ? source_ranges_declared(o, p->arena) : (struct string_list){0};
+    return copy;
+}
+
+/* --- fields without their usual effect --- */
+
+static bool has_no_ip(const struct endpoint *e)
+{
+    return !endpoint_ip(&(struct ip){0}, e);
+}
+
+static void warn_about_slice(const struct object *o, const struct object *slice,
+                             struct fault_list *warnings)
+{
+    const char *name = slice->meta.name;
+
+    if (endpoint_find((struct object_list){&slice, 1}, has_no_ip) != NULL)
+        fault_add(warnings, o,
+                  "an endpoint of EndpointSlice %s is not used, because its first address is not "
+                  "an IP; write the IP",
+                  name);
+    if (slice->slice.has_hints)
+        fault_add(warnings, o, "the hints of EndpointSlice %s have no effect; remove them", name);
+    if (slice->slice.port_count == 0 && o->service.target_names.count > 0)
+        fault_add(warnings, o,
+                  "a targetPort that is a name has no effect, because EndpointSlice %s has no "
+                  "ports; list them there, or write a number",
+                  name);
+}
+
+static void warn_about_fields(const struct plan *p, const struct object *o,
+                              struct fault_list *warnings)
+{
+    const struct service *s = &o->service;
+    /* A health check needs the policy Local for the election. */
+    const bool wants_local = str_eq(s->external_traffic_policy, "Local") &&
+                             label_find(&o->meta.annotations, ANNOTATION_PROBE) == NULL;
+    const struct {
+        bool applies;
+        const char *text;
+    } all[] = {
+        {s->external_ips.count > 0,
+         "spec.externalIPs is not forwarded; request these IPs from a pool instead"},
+        {s->has_node_ports, "nodePort is not forwarded; connect to the IP of the Service instead"},
+        {s->has_distribution,
+         "spec.trafficDistribution has no effect; to use only local endpoints, pass --forward=local"},
+        {service_has_affinity(s),
+         "spec.sessionAffinity keeps a client on its endpoint only while the set of ready endpoints "
+         "stays the same, and has no timeout; it can be removed"},
+        {wants_local && p->forward == FORWARD_ALL,
+         "externalTrafficPolicy: Local only selects the announcing node, and connections go to all "
+         "endpoints; to keep them on that node, pass --forward=local"},
+        {label_find(&o->meta.labels, LABEL_PROXY_NAME) != NULL,
+         "label " LABEL_PROXY_NAME " has no effect; to leave the Service to another program, set "
+         "spec.loadBalancerClass"},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
+        if (all[i].applies)
+            fault_add(warnings, o, "%s", all[i].text);
+    }
+    for (size_t i = 0; i < s->port_count; i++) {
+        if (str_eq(s->ports[i].protocol, "SCTP"))
+            fault_add(warnings, o,
+                      "port %u/SCTP is not forwarded; to serve it, assign the IP to the server's "
+                      "loopback interface",
+                      s->ports[i].port);
+    }
+}
+
+/* --- the plan --- */
+
+void plan_forward_warn(const struct plan *p, const struct object *service,
+                       struct fault_list *warnings)
+{
+    struct object_list slices;
+
+    if (p->forward == FORWARD_NO) {
+        if (may_have_ranges(service))
+            fault_add(warnings, service,
+                      "%s has no effect without --forward, so any client may connect; pass that "
+                      "option, or use a firewall",
+                      ranges_field(service));
+        return;
+    }
+    if (may_have_ranges(service))
+        check_ranges(p, service, warnings);
+    slices = store_slices(p->store, service->meta.namespace, service->meta.name);
+    warn_about_ports(service, slices, warnings);
+    warn_about_fields(p, service, warnings);
+    for (size_t i = 0; i < slices.count; i++)
+        warn_about_slice(service, slices.items[i], warnings);
+}
+
 /* An invalid range is an error for the commands. `steellb run` must not reject the files for it,
  * because the previous ones may admit everybody. The API server checks the ranges of a cluster. */
 void plan_forward_check(struct plan *p, bool is_for_run)
@@ -87,8 +186,14 @@ void plan_forward_check(struct plan *p, bool is_for_run)
     for (size_t i = 0; i < p->count && !p->is_cluster; i++) {
         const struct object *o = p->allocations[i].service;
 
+        if (is_for_run) {
+            plan_forward_warn(p, o, &p->warnings);
+            if (may_have_ranges(o))
+                p->allocations[i].service = with_enforced_ranges(p, o);
+            continue;
+        }
         if (may_have_ranges(o))
-            check_ranges(p, o, is_for_run ? &p->warnings : &p->faults);
+            check_ranges(p, o, &p->faults);
         if (o->service.selector.count == 0)
             warn_about_ports(o, store_slices(p->store, o->meta.namespace, o->meta.name),
                              &p->warnings);

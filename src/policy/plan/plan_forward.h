@@ -13,5 +13,13 @@ uint16_t plan_forward_port(const struct endpoint_slice *slice, const struct serv
 /* Whether the slices have endpoints that count, in a family in which none of them has the port. */
 bool plan_forward_lacks_port(struct object_list slices, const struct service_port *port);
 
-/* Adds the faults and warnings about these fields to the plan, before its Services are split. */
+/* Adds a warning for each field of a Service from the store that the process does not honor. */
+void plan_forward_warn(const struct plan *p, const struct object *service,
+                       struct fault_list *warnings);
+
+/*
+ * Adds the faults and warnings about these fields to the plan, before its Services are split. In a
+ * plan of `steellb run`, the field source_ranges of each allocation's Service then has the ranges
+ * that are enforced: none without --forward, and those of the annotation if only that is set.
+ */
 void plan_forward_check(struct plan *p, bool is_for_run);
