@@ -10,7 +10,8 @@ enum { INTERVAL_US = 300000, MULTIPLIER = 3 };
 struct session {
     int node;
     enum ip_family family;
-    bool is_up;
+    bool is_up, is_init;
+    bool has_expired; /* that is why it is not up (RFC 5880 section 6.8.4) */
     struct alarm detection;
 };
 
@@ -28,14 +29,17 @@ static void go_down(struct session *s, bool is_failure)
 {
     const bool was_up = s->is_up;
 
-    s->is_up = false;
+    s->is_up = s->is_init = false;
     if (was_up && is_failure)
         bfd.lost(s->node, s->family);
 }
 
 static void on_detection(struct alarm *a)
 {
-    go_down(container_of(a, struct session, detection), true);
+    struct session *s = container_of(a, struct session, detection);
+
+    s->has_expired = true;
+    go_down(s, true);
 }
 
 static void reply(struct socket *socket, const struct session *s, const struct bfd_packet *to)
@@ -45,6 +49,7 @@ static void reply(struct socket *socket, const struct session *s, const struct b
     bfd_write(bytes, &(struct bfd_packet){.state = s->is_up                ? BFD_UP
                                                    : to->state == BFD_DOWN ? BFD_INIT
                                                                            : BFD_DOWN,
+                                          .diag = s->has_expired ? BFD_DIAG_EXPIRED : 0,
                                           .final = to->poll,
                                           .multiplier = MULTIPLIER,
                                           .my_discriminator = (uint32_t)s->node + 1,
@@ -67,10 +72,13 @@ static void on_packet(struct socket *socket, struct ip from, const struct bfd_pa
     s->node = node;
     s->family = from.family;
     s->detection.fn = on_detection;
-    if (p->state == BFD_INIT || p->state == BFD_UP)
+    /* A session that is down stays down for an Up packet (RFC 5880 section 6.8.6). */
+    if (p->state == BFD_INIT || (p->state == BFD_UP && (s->is_init || s->is_up)))
         s->is_up = true;
     else
         go_down(s, p->state == BFD_DOWN);
+    s->is_init = p->state == BFD_DOWN;
+    s->has_expired &= !s->is_up;
     alarm_set(&s->detection,
               clock_now() + p->multiplier * later_of(p->desired_tx_us, INTERVAL_US) * NS_PER_US);
     reply(socket, s, p);
