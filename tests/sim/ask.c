@@ -124,6 +124,8 @@ static void read_events(const char *at)
 
         if (strstr(at, "event: attention\n") == at)
             filled->attention = json_incref(document);
+        if (strstr(at, "event: peers\n") == at)
+            filled->peers = json_incref(document);
         json_array_foreach(json_object_get(document, "put"), i, row)
             json_object_set(filled->rows, json_text_at(row, "key"), row);
         at = end + strlen("\n\n");
@@ -194,6 +196,8 @@ struct answers ask_all(bool is_thorough)
 
     view_update();
     a.status = run(cli_status, "status --cluster --output=json");
+    if (facts()->is_valid && api_at(OBJ_BGP_PEER, 0) != NULL)
+        a.sessions = run(cli_status, "status bgp --cluster --output=json");
     for (int i = 0; i < SERVICES; i++) {
         if (facts()->services[i].object != NULL && (is_thorough || i % 3 == turn))
             a.explain[i] = explain(i, "--output=json");
@@ -208,6 +212,8 @@ struct answers ask_all(bool is_thorough)
 void answers_done(struct answers *a)
 {
     json_decref(a->status.json);
+    json_decref(a->sessions.json);
+    json_decref(a->peers);
     json_decref(a->attention);
     json_decref(a->rows);
     for (int i = 0; i < SERVICES; i++) {

@@ -14,7 +14,9 @@ struct answer {
 
 struct answers {
     struct answer status, explain[SERVICES];
-    json_t *attention;       /* the web UI's document of that name */
+    struct answer sessions;  /* `status bgp` */
+    json_t *peers;           /* the web UI's document of that name */
+    json_t *attention;       /* likewise */
     json_t *rows;            /* its rows of Services, by key */
     json_t *pages[SERVICES]; /* its documents of single Services */
 };

@@ -11,6 +11,7 @@
 #include "cluster.h"
 #include "incidents.h"
 #include "judge_blame.h"
+#include "judge_sessions.h"
 #include "outages.h"
 #include "router.h"
 #include "verdict.h"
@@ -383,6 +384,7 @@ static void ask(bool is_thorough)
             check_outage(&a, i);
     }
     check_alarms(&a);
+    sessions_check(&a);
     blame_check(&a, is_any_moving() || awaits_collection());
     for (int i = 0; i < SERVICES; i++) {
         if (service_at(i) != NULL)
@@ -457,6 +459,7 @@ void diagnosis_look(const struct circumstances *c, bool is_at_rest)
     outages_look();
     look_at_speakers();
     blame_look();
+    sessions_look();
     for (int i = 0; i < SERVICES; i++) {
         bool is_late;
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The rules D1 to D6, which compare the answers of ask.h with outages.h and incidents.h.
+ * The rules D1 to D7, which compare the answers of ask.h with outages.h and incidents.h.
  *
  * The cluster is calm CALM_NS after the end of its last failure, if no node is doubted. It is
  * undisturbed if it is calm, has a valid configuration with a pool for each IP, and only endpoints
@@ -60,6 +60,12 @@
  *               or BFD, although it has them or has long      since the cluster was healthy.
  *               been down; or that the hold time applies to
  *               a node that had BFD.
+ *   D7-session  `status bgp` or the web UI calls a session    The router had it, and since then
+ *               established that the router has not had for   the speaker could not notice or
+ *               SETTLE_NS.                                    report its end. For a node without
+ *   D7-count    `status` counts more sessions for a node.     the cluster network, that holds for
+ *                                                             DETECT_NS after a single step, and
+ *                                                             else until its Node is Unknown.
  */
 #pragma once
 

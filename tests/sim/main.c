@@ -255,6 +255,7 @@ static void print_applied(const struct tally *t)
         [APPLIED_REMEDY] = "D4 for a remedy",
         [APPLIED_AGREE] = "D5",
         [APPLIED_CLAIM] = "D6",
+        [APPLIED_SESSION] = "D7",
     };
 
     for (int i = 0; t->applied[APPLIED_ASK] > 0 && i < APPLIED_KINDS; i++)

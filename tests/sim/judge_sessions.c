@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "judge_sessions.h"
+
+#include "api_client.h"
+#include "ask_view.h"
+#include "base/text.h"
+#include "bounds.h"
+#include "cluster.h"
+#include "incidents.h"
+#include "judge_diagnosis.h"
+#include "router.h"
+#include "verdict.h"
+
+static const enum ip_family families[IP_FAMILIES] = {IP_V4, IP_V6};
+
+static struct {
+    int64_t in_cluster_at;          /* the last time that it had the cluster network */
+    int64_t may_claim[IP_FAMILIES]; /* until then, its session may be called established */
+} nodes[NODES_MAX];
+
+/* It cannot learn that a session has ended, or cannot report it, and nothing shows that yet. */
+static bool is_stuck(int n)
+{
+    const struct process *p = cluster_process(n);
+    const int64_t unnoticed = incidents()->single != NULL ? DETECT_NS : NODE_GRACE_NS;
+
+    return clock_now() <= nodes[n].in_cluster_at + unnoticed &&
+           (!process_runs(p) || !network_is_attached(n) || !api_client_can_write(p) ||
+            api_client_is_behind(p));
+}
+
+/* A stuck node may repeat what was true, but never gains a session by that. */
+void sessions_look(void)
+{
+    for (int n = 0; n < cluster_shape()->nodes; n++) {
+        if (network_is_in_cluster(n))
+            nodes[n].in_cluster_at = clock_now();
+        for (size_t i = 0; i < IP_FAMILIES; i++) {
+            int64_t *until = &nodes[n].may_claim[i];
+
+            if (router_has_session_over(n, families[i]) || (clock_now() < *until && is_stuck(n)))
+                *until = clock_now() + SETTLE_NS;
+        }
+    }
+}
+
+static void check_session(const char *who, const char *peer, const json_t *session)
+{
+    const int n = index_of_name(json_text_at(session, "node"), NODES_MAX);
+
+    if (!str_eq(json_text_at(session, "state"), "established"))
+        return;
+    verdict_get()->applied[APPLIED_SESSION]++;
+    if (clock_now() >= nodes[n].may_claim[index_of_name(peer, IP_FAMILIES)])
+        verdict_fail("D7-session",
+                     "%s calls the session of n%d with %s established, but the router "
+                     "does not have it",
+                     who, n, peer);
+}
+
+static void check_count(const json_t *node)
+{
+    const json_int_t counted = json_integer_value(json_at(node, "bgpSessions"));
+    int n, most = 0;
+
+    if (counted == 0)
+        return;
+    n = index_of_name(json_text_at(node, "name"), NODES_MAX);
+    for (size_t i = 0; i < IP_FAMILIES; i++)
+        most += clock_now() < nodes[n].may_claim[i];
+    if (counted > most)
+        verdict_fail("D7-count", "status counts %d sessions of n%d, but the router has at most %d",
+                     (int)counted, n, most);
+}
+
+void sessions_check(const struct answers *a)
+{
+    const json_t *item, *session;
+    size_t i, k;
+
+    sessions_look();
+    json_array_foreach(json_at(a->sessions.json, "sessions"), i, session)
+        check_session("status bgp", json_text_at(session, "peer"), session);
+    json_array_foreach(a->peers, i, item)
+    {
+        json_array_foreach(json_at(item, "sessions"), k, session)
+            check_session("the web UI", json_text_at(item, "name"), session);
+    }
+    json_array_foreach(json_at(a->status.json, "nodes"), i, item) check_count(item);
+}
