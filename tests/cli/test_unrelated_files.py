@@ -150,8 +150,8 @@ def test_the_last_of_repeated_keys_in_values_counts(edit, place):
     def status(old, new):
         return edit(PLACES[place](old), PLACES[place](new))[0].status
     assert status(VALUES, VALUES + "replicas: 2\n") == 0
-    assert status(VALUES, VALUES.replace("2.5", "2.99") + "replicas: 2\n") == 3
-    assert status(VALUES, VALUES + "  loadBalancerIP: 192.0.2.99\n") == 3
+    assert status(VALUES, VALUES.replace("2.5", "2.6") + "replicas: 2\n") == 3
+    assert status(VALUES, VALUES + "  loadBalancerIP: 192.0.2.6\n") == 3
     assert status(OURS, OURS.replace("198.51.100", "192.0.2") + "speaker: {}\n") == 1
 
 
@@ -168,7 +168,7 @@ def test_a_later_document_of_the_values_is_read_too(edit, place):
     first = "replicas: 1\n---\n"
     for result in edit(PLACES[place](first + VALUES), PLACES[place](first + VALUES + "image: [a\n")):
         assert result.status == 2
-    assert edit(PLACES[place](first + VALUES), PLACES[place](first + VALUES.replace("2.5", "2.99")))[0].status == 3
+    assert edit(PLACES[place](first + VALUES), PLACES[place](first + VALUES.replace("2.5", "2.6")))[0].status == 3
 
 
 @pytest.mark.parametrize("place", PLACES)
