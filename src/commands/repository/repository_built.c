@@ -30,7 +30,7 @@ static void note_withheld(struct repository *r, const struct document *d)
     repository_note_lasting(
         r, repository_name_object(r, d->json, d->file),
         "is now marked as a hook, as local-config, or with Force=true or skip-file-rendering, so it may be deleted from the cluster. Remove that mark, or review the change.")
-        ->is_withheld = is_withheld;
+        ->lack = is_withheld;
 }
 
 static void note_all_withheld(struct repository *r, const struct ours *ours,
@@ -58,7 +58,7 @@ static void note_namespaces(struct repository *r, const struct ours *ours)
         u = repository_note_lasting(
             r, arena_printf(r->arena, "Namespace %s", (const char *)e->key),
             "is still in use, but these files no longer deploy it. If it is pruned, Kubernetes deletes the Services and the configuration in it. Restore it, or review the change.");
-        u->is_withheld = n->object.built == NULL;
+        u->lack = n->object.built == NULL;
     }
 }
 

@@ -265,7 +265,7 @@ static void join(struct unrendered *to, const struct unrendered *from)
         add_request(to, from->requests[i]);
     to->digest += from->digest;
     to->is_indirect = to->is_indirect && from->is_indirect;
-    to->is_withheld = to->is_withheld > from->is_withheld ? to->is_withheld : from->is_withheld;
+    to->lack = to->lack > from->lack ? to->lack : from->lack;
     to->may_share = to->may_share || from->may_share;
     to->has_load_balancer = to->has_load_balancer || from->has_load_balancer;
     free(from->requests);

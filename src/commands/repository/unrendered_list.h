@@ -23,11 +23,11 @@ struct value_request {
 struct unrendered {
     const char *name; /* "HelmRelease network/ingress", or a path below the repository */
     uint64_t digest;
-    bool is_indirect;     /* it has no Services, and matters only if it changes */
-    bool is_unevaluated;  /* an input that `plan` must not approve; `name` is the whole message */
-    bool needs_both;      /* with is_unevaluated: it may be added or removed, but not changed */
-    unsigned is_withheld; /* not 0: it may not be deployed or work; `plan` objects to an increase */
-    bool may_share;       /* the values have the annotation allow-shared-ip */
+    bool is_indirect;    /* it has no Services, and matters only if it changes */
+    bool is_unevaluated; /* an input that `plan` must not approve; `name` is the whole message */
+    bool needs_both;     /* with is_unevaluated: it may be added or removed, but not changed */
+    unsigned lack;       /* not 0: it may not be deployed or work; `plan` objects to an increase */
+    bool may_share;      /* the values have the annotation allow-shared-ip */
     bool has_load_balancer; /* the values ask for one; the chart may have one all the same */
     struct value_request *requests;
     size_t request_count, request_cap;

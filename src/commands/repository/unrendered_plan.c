@@ -310,9 +310,9 @@ struct string_list unrendered_unevaluated(const struct plan *old, const struct p
     for (size_t i = 0; i < new_count; i++) {
         const struct unrendered *after = &is->items[i];
         const struct unrendered *before = unrendered_find(was, after->name);
-        bool differs = before != NULL ? before->digest != after->digest ||
-                                            after->is_withheld > before->is_withheld
-                                      : !after->needs_both;
+        bool differs = before != NULL
+                           ? before->digest != after->digest || after->lack > before->lack
+                           : !after->needs_both;
 
         if (after->is_unevaluated && (differs || (has_other_changes && !after->is_indirect)))
             all.items[all.count++] = after->name;

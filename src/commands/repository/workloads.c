@@ -197,9 +197,9 @@ static void note_service(struct index *x, const struct document *d)
         arena_printf(x->arena, "Service %s/%s", namespace_of(x->manifest, d),
                      repository_meta_text(d->json, "name")),
         "loses the workload that its selector matches, and without Pods its IP is not announced. Check the labels and the namespace of the Pod template. If the workload is meant to go, delete the Service too.");
-    u->is_withheld = lack_among(x, d, candidates(x, d, false));
-    if (u->is_withheld == LACKS_WORKLOAD)
-        u->is_withheld = lack_among(x, d, candidates(x, d, true));
+    u->lack = lack_among(x, d, candidates(x, d, false));
+    if (u->lack == LACKS_WORKLOAD)
+        u->lack = lack_among(x, d, candidates(x, d, true));
 }
 
 static void each_document(struct index *x, void (*fn)(struct index *x, const struct document *d))
