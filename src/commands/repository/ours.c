@@ -225,28 +225,41 @@ static bool is_unnamed(const json_t *doc)
     return placeholder_in_text(repository_meta_text(doc, "name")) != SKIP_NONE;
 }
 
+static void add_service(struct ours *all, const struct document *d, bool is_skipped)
+{
+    struct our_object *o = add(all, d);
+
+    o->is_skipped = is_skipped;
+    o->service = d->source != NULL ? d->source : d->json;
+    if (is_selectorless(d->json)) {
+        all->has_selectorless = true;
+        all->has_unnamed_selectorless |= is_unnamed(d->json);
+    }
+    ours_note_namespace(all, repository_meta_text(d->json, "namespace"), o);
+    if (all->has_needable)
+        add_need(all, (struct need){"Endpoints", repository_meta_text(d->json, "name")},
+                 namespace_of(d->json), o);
+}
+
 static void add_if_ours(struct ours *all, const struct repository *r, const struct document *d,
                         bool is_skipped)
 {
     struct our_object *o;
 
+    if (ours_is_load_balancer_service(d->json)) {
+        add_service(all, d, is_skipped);
+        return;
+    }
     if (unrendered_is_release(d->json)) /* its chart may have a load balancer by default */
         note_namespaces(all, d->json, NULL);
     if (!ours_by_itself(r, d->json))
         return;
     o = add(all, d);
     o->is_skipped = is_skipped;
-    if (is_selectorless(d->json)) {
-        all->has_selectorless = true;
-        all->has_unnamed_selectorless |= is_unnamed(d->json);
-    }
     if (!manifest_is_config(d->json) && !release_installs_load_balancer(d->json))
         o->service = d->source != NULL ? d->source : d->json;
     note_namespaces(all, d->json, o);
-    if (manifest_is_core(d->json, OBJ_SERVICE))
-        add_need(all, (struct need){"Endpoints", repository_meta_text(d->json, "name")},
-                 namespace_of(d->json), o);
-    else if (manifest_is_config(d->json))
+    if (manifest_is_config(d->json))
         add_password(all, json_object_get(d->json, "spec"), namespace_of(d->json), o);
     else if (release_installs_load_balancer(d->json))
         add_chart_passwords(all, d->json, false, o);
@@ -300,13 +313,17 @@ struct ours ours_of(const struct repository *r)
     struct ours all = {.arena = arena_new()};
     struct our_object *chart = arena_alloc(all.arena, sizeof(*chart));
 
+    for (size_t i = 0; i < r->document_count && !all.has_needable; i++)
+        all.has_needable = ours_may_need(r->documents[i].json);
+    for (size_t i = 0; i < r->unresolved.count && !all.has_needable; i++)
+        all.has_needable = ours_may_need(r->unresolved.items[i].json);
     for (size_t i = 0; i < r->document_count; i++)
         add_if_ours(&all, r, &r->documents[i], false);
     for (size_t i = 0; i < r->unresolved.count; i++)
         add_if_ours(&all, r, &r->unresolved.items[i], true);
     for (size_t i = 0; i < r->value_count; i++)
         add_chart_passwords(&all, r->values[i].json, false, chart);
-    for (size_t i = 0; i < r->document_count; i++)
+    for (size_t i = 0; i < r->document_count && all.has_needable; i++)
         add_if_needed(&all, &r->documents[i], false);
     for (size_t i = 0; i < r->unresolved.count; i++)
         add_if_needed(&all, &r->unresolved.items[i], true);

@@ -32,6 +32,7 @@ struct ours {
     struct map by_document; /* the address of a json_t -> struct our_object */
     struct map needs;       /* "KIND NAMESPACE/NAME" -> the struct our_object that needs it */
     struct map namespaces;  /* name -> struct used_namespace */
+    bool has_needable;      /* ours_may_need is true of some document */
     /* A LoadBalancer Service lacks a selector, or also has a placeholder in its name. */
     bool has_selectorless, has_unnamed_selectorless;
     /* Digests of the endpoints that name none of our Services: those without and those with a

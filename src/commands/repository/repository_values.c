@@ -115,10 +115,12 @@ void repository_check_inline_values(struct repository *r)
         CLEANUP(json_decrefp) json_t *doc = NULL;
 
         s.document = is_object ? &r->documents[i] : &r->values[i - r->document_count];
+        if (is_object && !unrendered_is_release(s.document->json) &&
+            !manifest_is_settled(s.document->json))
+            continue;
         doc = repository_decoded(s.document->json);
         s.fault = "the Helm values in this document are not valid YAML";
-        if (!is_object || unrendered_is_release(doc) || manifest_is_settled(doc))
-            search_members(&s, doc, 0);
+        search_members(&s, doc, 0);
         check_old_config(&s, doc);
     }
     map_done(&s.keys);
