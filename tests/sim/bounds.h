@@ -44,7 +44,8 @@
  *                                                               changed after the edit of one on
  *                                                               its address, and another
  *                                                               controller has begun. A request
- *                                                               that no pool can meet is no edit.
+ *                                                               that no pool can meet is no edit,
+ *                                                               until the pool in it changes.
  *   A2-family       A Service gets another IPv4 address of the  The Service was edited. It has a
  *                   same pool, although only the pool's IPv6    sharing key or several addresses.
  *                   range has changed.
@@ -66,7 +67,8 @@
  *                   requested, while another one is free.       is kept for that Service, too.
  *   A3-forgotten    A Service that was created again lacks its  Writes were forbidden. Its request
  *                   kept address at rest, and nobody has it.    or pool has changed, or it had
- *                                                               a reservation. It needs both
+ *                                                               a reservation. It requests another
+ *                                                               pool. It needs both
  *                                                               families, may not have its other
  *                                                               address, and none is free. A
  *                                                               Service that could rightly take it

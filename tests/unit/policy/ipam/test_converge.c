@@ -341,6 +341,31 @@ static void test_a_valid_address_stays(void **state)
            ""});
 }
 
+static void test_a_request_for_one_family(void **state)
+{
+    (void)state;
+    TURNS(
+        "PDS that asks for one address keeps one",
+        {"a",
+         {.policy = PDS, .cluster = DUAL, .lb_ip = "1.2.3.9", .status = "1.2.3.9"},
+         "default: 1.2.3.9",
+         "",
+         ""},
+        {NULL,
+         {.policy = PDS, .cluster = DUAL, .lb_ip = "1.2.3.9"},
+         "default: 1.2.3.9",
+         "IPAllocated",
+         ""},
+        {NULL,
+         {.policy = PDS, .cluster = DUAL, .lb_ips = "1000::1", .status = "1.2.3.9"},
+         "default: 1000::1",
+         "IPAllocated",
+         "r"},
+        {NULL, {.policy = RDS, .cluster = DUAL, .lb_ips = "1000::1"}, "-", "AllocationFailed", "r"},
+        {NULL, {.policy = PDS, .lb_ips = "1000::1"}, "-", "AllocationFailed", ""},
+        {NULL, {.policy = PDS, .lb_ips = "1.2.3.9,1000::1"}, "-", "AllocationFailed", ""});
+}
+
 static void test_families(void **state)
 {
     (void)state;
@@ -374,26 +399,6 @@ static void test_families(void **state)
     TURNS("PDS with one cluster IP does not flap",
           {"a", {.policy = PDS}, "default: 1.2.3.0", "IPAllocated", ""},
           {NULL, {.policy = PDS, .status = "1.2.3.0"}, "default: 1.2.3.0", "", ""});
-    TURNS(
-        "PDS that asks for one address keeps one",
-        {"a",
-         {.policy = PDS, .cluster = DUAL, .lb_ip = "1.2.3.9", .status = "1.2.3.9"},
-         "default: 1.2.3.9",
-         "",
-         ""},
-        {NULL,
-         {.policy = PDS, .cluster = DUAL, .lb_ip = "1.2.3.9"},
-         "default: 1.2.3.9",
-         "IPAllocated",
-         ""},
-        {NULL,
-         {.policy = PDS, .cluster = DUAL, .lb_ips = "1000::1", .status = "1.2.3.9"},
-         "default: 1000::1",
-         "IPAllocated",
-         "r"},
-        {NULL, {.policy = RDS, .cluster = DUAL, .lb_ips = "1000::1"}, "-", "AllocationFailed", "r"},
-        {NULL, {.policy = PDS, .lb_ips = "1000::1"}, "-", "AllocationFailed", ""},
-        {NULL, {.policy = PDS, .lb_ips = "1.2.3.9,1000::1"}, "-", "AllocationFailed", ""});
     TURNS("dual to single",
           {"a", {.policy = RDS, .cluster = DUAL}, "default: 1.2.3.0 1000::", "IPAllocated", ""},
           {NULL, {.status = "1.2.3.0,1000::"}, "default: 1.2.3.0", "", "r"});
@@ -584,6 +589,7 @@ int main(void)
         cmocka_unit_test(test_mutation),
         cmocka_unit_test(test_pool_changes),
         cmocka_unit_test(test_requests),
+        cmocka_unit_test(test_a_request_for_one_family),
         cmocka_unit_test(test_families),
         cmocka_unit_test(test_a_valid_address_stays),
         cmocka_unit_test(test_a_pool_loses_one_family),
