@@ -12,7 +12,8 @@ KINDS = {"Deployment": "apps/v1", "StatefulSet": "apps/v1", "DaemonSet": "apps/v
 
 
 def made(version, kind, name, spec, namespace):
-    return {"apiVersion": version, "kind": kind, "metadata": {"name": name, **({"namespace": namespace} if namespace else {})}, "spec": spec}
+    metadata = {"name": name, **({"namespace": namespace} if namespace else {})}
+    return {"apiVersion": version, "kind": kind, "metadata": metadata, "spec": spec}
 
 
 def workload(labels=WEB, kind="Deployment", name="web", namespace="shop", image="web:1", port="http", selector=None, **more):
@@ -26,8 +27,8 @@ def workload(labels=WEB, kind="Deployment", name="web", namespace="shop", image=
 
 
 def web(selector=WEB, namespace="shop", target=80, **spec):
-    return made("v1", "Service", "web", {"type": "LoadBalancer", "selector": selector, "ports": [{"port": 80, "targetPort": target}], **spec},
-                namespace)
+    ports = [{"port": 80, "targetPort": target}]
+    return made("v1", "Service", "web", {"type": "LoadBalancer", "selector": selector, "ports": ports, **spec}, namespace)
 
 
 def built(*resources, **fields):
@@ -79,9 +80,11 @@ def test_a_service_loses_its_workload(compare, kind, edit):
 
 
 HARMFUL = {
-    "one of two labels": ({"app/web.yaml": web(WEB | {"v": "1"})} | pods(workload(WEB | {"v": "1"})), pods(workload(WEB | {"v": "2"})), LOST),
+    "one of two labels": ({"app/web.yaml": web(WEB | {"v": "1"})} | pods(workload(WEB | {"v": "1"})),
+                          pods(workload(WEB | {"v": "2"})), LOST),
     "a CronJob remains": ({"app/backup.yaml": workload(kind="CronJob")}, pods(None), LOST),
-    "a SealedSecret remains": ({"app/a.yaml": workload() | {"apiVersion": "bitnami.com/v1alpha1", "kind": "SealedSecret"}}, pods(None), LOST),
+    "a SealedSecret remains": ({"app/a.yaml": workload() | {"apiVersion": "bitnami.com/v1alpha1", "kind": "SealedSecret"}},
+                               pods(None), LOST),
     "it loses its namespace": ({}, pods(workload(namespace=None)), LOST),
     "a deployer sets its namespace": (pods(workload(namespace=None)), pods(None), LOST),
     "the Service has a variable": (UNPLACED | {"app/web.yaml": web(namespace=None, loadBalancerIP="${IP}")} | built(namespace="shop"),
@@ -99,7 +102,8 @@ HARMFUL = {
     "an immutable selector": ({}, {"app/web.yaml": web(OTHER)} | pods(workload(OTHER)), "its selector changes"),
     "the same by common labels": (built(), built(commonLabels={"a": "b"}), "its selector changes"),
     "a port name that it lacks": ({}, {"app/web.yaml": web(target="https")}, "has the port https/TCP"),
-    "it may be unready": ({"app/web.yaml": web(publishNotReadyAddresses=True)} | GREEN, {"app/web.yaml": web(OTHER)}, "its selector changes"),
+    "it may be unready": ({"app/web.yaml": web(publishNotReadyAddresses=True)} | GREEN,
+                          {"app/web.yaml": web(OTHER)}, "its selector changes"),
 }
 
 
