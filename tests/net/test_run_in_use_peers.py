@@ -166,7 +166,8 @@ def test_a_held_ip_has_no_route(site, taken, free, is_routed_first):
     site.program(ROUTER, BIRD, "bird", "-f", "-c", "{}", "-s", "{}.ctl")
     address = taken + ("/128" if ":" in taken else "/32")
     lan.address(site.net, HOST, "eth0", address)
-    site.begin(bgp.peer(AT[ROUTER], dualStackAddressFamily=True), bgp.bgp_advertisement(), *([] if is_routed_first else [l2_advertisement()]))
+    peer = bgp.peer(AT[ROUTER], dualStackAddressFamily=True)
+    site.begin(peer, bgp.bgp_advertisement(), *([] if is_routed_first else [l2_advertisement()]))
     for process in site.processes.values():
         process.until_log("sessionUp")
     changes = pathlib.Path(site.net.folder, "routes")

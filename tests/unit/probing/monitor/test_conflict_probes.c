@@ -305,6 +305,21 @@ static void a_proxy_that_has_just_started_causes_no_hold(void **state)
     assert_string_equal(told(f), "192.0.2.242 free\n");
 }
 
+static void a_short_silence_ends_no_hold(void **state)
+{
+    struct fixture *f = *state;
+
+    f->hosts[ELM].ips[0] = ip(V6);
+    assert_int_equal(conflict_probes_look(f->conflicts, f, ip(V6)), CONFLICT_PROBING);
+    for (int phase_ms = 0; phase_ms < 2500; phase_ms += 100) {
+        pass(f, 3000 + phase_ms);
+        f->hosts[ELM].ips[0] = (struct ip){0};
+        pass(f, 2600);
+        f->hosts[ELM].ips[0] = ip(V6);
+    }
+    assert_string_equal(told(f), V6 " taken by 02:00:00:00:00:0e\n");
+}
+
 /* The host misses the first two requests. */
 static void a_proxy_hides_no_host(void **state)
 {
@@ -479,6 +494,7 @@ int main(void)
         TEST(a_subnet_without_far_addresses_has_no_proxy),
         TEST(a_proxy_that_starts_late_ends_the_hold),
         TEST(a_proxy_that_has_just_started_causes_no_hold),
+        TEST(a_short_silence_ends_no_hold),
         TEST(a_proxy_hides_no_host),
         TEST(checks_end_with_any_number_of_hosts),
         TEST(the_holder_goes_meanwhile),
