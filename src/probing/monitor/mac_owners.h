@@ -53,9 +53,10 @@ void mac_owners_set_alone(struct mac_owners *m, bool is_alone);
 /* The routers with proxy ARP that were found. */
 struct string_list mac_owners_proxies(const struct mac_owners *m, struct arena *a);
 bool mac_owners_is_proxy(const struct mac_owners *m, const uint8_t mac[ETH_ALEN]);
-/* Tests a host that has answered an owner check on that interface. `found_out` follows. */
+/* Tests a host that has answered an owner check or a conflict probe on that interface, with the
+ * same kind of request. `found_out` follows. */
 void mac_owners_test(struct mac_owners *m, const uint8_t mac[ETH_ALEN], struct ip ip,
-                     uint32_t ifindex);
+                     uint32_t ifindex, bool is_conflict_probe);
 
 /* Tells nodes from other hosts, and counts a proxy as a stranger. The name of a node in the result
  * is valid during the current callback. */
