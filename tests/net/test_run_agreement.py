@@ -56,7 +56,8 @@ class Hosts:
             self.processes["oak"].until_log("event=serviceAnnounced", f"service=default/{name} ")
 
     def ever_announced(self):
-        return set(re.findall(r"event=serviceAnnounced service=default/(\w+) protocol=layer2 ip=(\S+)", "".join(p.log() for p in self.logs)))
+        logs = "".join(process.log() for process in self.logs)
+        return set(re.findall(r"event=serviceAnnounced service=default/(\w+) protocol=layer2 ip=(\S+)", logs))
 
 
 def get_files_later(hosts, order, programs):

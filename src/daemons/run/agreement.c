@@ -252,8 +252,7 @@ static bool withhold_taken(struct agreement_question *q, const struct agreement 
                            const struct holdings *planned)
 {
     CLEANUP(ip_list_done)
-    struct ip_list elsewhere = ips_elsewhere(q, reached, planned),
-                   wanted = {0};
+    struct ip_list elsewhere = ips_elsewhere(q, reached, planned), wanted = {0};
     bool is_taken = false;
 
     for (const struct holding *h = planned->items; h < planned->items + planned->count; h++) {

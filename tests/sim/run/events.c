@@ -82,6 +82,7 @@ void events_run_for(int64_t ns)
         judge_announcements();
     }
     now_ns = end;
+    judge_announcements();
 }
 
 void events_reset(void)

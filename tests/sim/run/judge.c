@@ -18,8 +18,9 @@
 
 #include <stdio.h>
 
-#define REACTION_NS MS(150) /* in which a message reaches the announcements, also through a peer   \
-                             */
+#define REACTION_NS                                                                                \
+    MS(150) /* in which a message reaches the announcements, also through a peer                   \
+             */
 
 static struct {
     int ip_of[SERVICES_MAX]; /* with which it was first announced */
@@ -173,7 +174,7 @@ static void blame(const struct host *h, size_t s, size_t victim, const char *rul
 static bool is_announced_at(size_t service, int ip)
 {
     for (const struct host *h = world.hosts; h < world.hosts + world.host_count; h++) {
-        if (h->announces[service] && !h->is_cut && h->ips[service] == ip)
+        if (h->announces[service] && !h->is_cut && h->ips[service] == ip && could_know(h))
             return true;
     }
     return false;
