@@ -7,6 +7,9 @@
 
 #include <stdlib.h>
 
+/* The lowest stamp that is still above that of a late host. */
+enum { EARLY_STAMP = 1 };
+
 /* A holding that one or more hosts have. */
 struct bid {
     struct holding h;
@@ -307,7 +310,8 @@ static bool set_rank(struct holding *h, const struct agreement_question *q,
         return false;
     /* A Service that the files have moved must come before its own earlier holding. */
     h->is_announced = best != NULL && best->is_announced;
-    h->stamp = next;
+    /* A first IP must not displace a saved state that is about to arrive. */
+    h->stamp = best == NULL && reached->age_ns < AGREEMENT_TOGETHER_NS ? EARLY_STAMP : next;
     return true;
 }
 
@@ -366,8 +370,7 @@ struct host_holdings agreement_conclude(const struct agreement_question *q,
 
         known = count > known ? count : known;
     }
-    /* Saved holdings get the revision as their stamp. The step of two puts them before those that a
-     * host with the previous state makes when it starts with the same files. */
+    /* Saved holdings get the revision as their stamp, so it must be above all stamps so far. */
     after.revision = made_count > 0 || must_overrule(q, reached) ? revision + 2 : revision;
     after.assigned = (struct holdings){items, planned->count};
     after.absent = absent_after(&others, planned, known, a);
@@ -383,8 +386,7 @@ bool agreement_is_affected(const struct host_holdings *own, const struct host_ho
            peer->age_ns - own->age_ns > AGREEMENT_TOGETHER_NS;
 }
 
-/* Nothing shows how recent the holdings of a running host are, so they get the lowest stamp that is
- * still above that of a late host. */
+/* Nothing shows how recent the holdings of a running host are. */
 static void guess_ranks(struct holdings *list, const struct host_holdings *peer, struct arena *a)
 {
     const bool is_starting = peer->age_ns < AGREEMENT_TOGETHER_NS;
@@ -392,7 +394,7 @@ static void guess_ranks(struct holdings *list, const struct host_holdings *peer,
 
     for (size_t i = 0; i < list->count; i++) {
         items[i] = list->items[i];
-        items[i].stamp = is_starting ? peer->revision : 1;
+        items[i].stamp = is_starting ? peer->revision : EARLY_STAMP;
         items[i].is_announced = !is_starting && list == &peer->assigned &&
                                 holdings_find(&peer->new_ips, items[i].service) == NULL;
     }

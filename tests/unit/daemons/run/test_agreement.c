@@ -80,6 +80,17 @@ static void the_most_recent_state_wins_a_common_start(void **)
     check(host(AGREEMENT_TOGETHER_NS, old), host(0, recent), old);
 }
 
+/* Two hosts with old states have each assigned an IP, and the third one starts a moment later. */
+static void first_ips_do_not_displace_a_saved_state(void **)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+    const struct agreement_question q = {.own = host(0, (struct holdings){0})};
+    const struct agreement reached = agreement_reach(&q, a);
+    const struct holdings saved = LIST(assigned("web", 2, q.own.revision));
+
+    check(agreement_conclude(&q, &reached, &LIST(assigned("web", 1, 0)), a), host(0, saved), saved);
+}
+
 static void services_that_one_host_has_together_share_their_ip(void **)
 {
     const struct holdings both = LIST(assigned("mail", 1, 7), announced("web", 1, 3));
@@ -130,6 +141,7 @@ int main(void)
         cmocka_unit_test(a_later_holding_replaces_an_earlier_one),
         cmocka_unit_test(a_late_host_yields),
         cmocka_unit_test(the_most_recent_state_wins_a_common_start),
+        cmocka_unit_test(first_ips_do_not_displace_a_saved_state),
         cmocka_unit_test(services_that_one_host_has_together_share_their_ip),
         cmocka_unit_test(a_renamed_service_displaces_nothing_before_its_file_arrives),
         cmocka_unit_test(a_peer_without_ranks_is_overruled_once),
