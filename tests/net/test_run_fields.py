@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The fields that decide who may connect with `steellb run --forward`, and where to. cluster/test_run_like_kube_proxy.py compares the
 rules for fixed files with kube-proxy. These tests cover edits, invalid input, and what the process reports."""
+import errno
 import socket
 import struct
 
@@ -139,6 +140,9 @@ def test_a_port_that_the_slice_lacks(site):
     site.assign(VIP)
     site.start(web(), backend([{**BOTH[0], "name": "other"}, BOTH[1]]))
     site.expect({Attempt(INSIDE, VIP, 22): None, Attempt(INSIDE, VIP, 22, "UDP"): SERVED})
+    with site.open(Attempt(INSIDE, VIP, 22)) as client:  # a client must not hang
+        until(lambda: client.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) == errno.ECONNREFUSED or
+              client.connect_ex((VIP, 22)) == errno.ECONNREFUSED, PATIENCE, "a reset")
     words = 'lists no TCP port with the name "t"'
     site.run.until_log("port 22 lacks endpoints")
     assert words in steellb("check", "-f", site.folder.path).stdout

@@ -222,8 +222,6 @@ static void put_refusal(struct nft_batch *b, enum ip_family family)
     const uint32_t is_new = NF_CT_STATE_BIT(IP_CT_NEW);
 
     for (size_t i = 0; i < ARRAY_SIZE(protocols); i++) {
-        const bool is_tcp = protocols[i] == IPPROTO_TCP;
-
         nft_if_family(b, family);
         /* Refuse only new connections. An invalid packet must not end a connection that another
          * rule translates. */
@@ -234,12 +232,7 @@ static void put_refusal(struct nft_batch *b, enum ip_family family)
         nft_if_not_in(b, set_name(SET_PORTS, family, 0).s);
         if_not_local(b);
         nft_if_ct_bits(b, NFT_CT_STATUS, IPS_DST_NAT, 0);
-        nft_open(b, "reject");
-        nft_put_u32(b, NFTA_REJECT_TYPE, is_tcp ? NFT_REJECT_TCP_RST : NFT_REJECT_ICMPX_UNREACH);
-        if (!is_tcp)
-            nft_put_u8(b, NFTA_REJECT_ICMP_CODE, NFT_REJECT_ICMPX_PORT_UNREACH);
-        nft_close(b);
-        nft_end(b);
+        nft_refuse(b, protocols[i] == IPPROTO_TCP);
     }
 }
 

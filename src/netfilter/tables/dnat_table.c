@@ -28,7 +28,7 @@
  * The filter chains `admit_arriving` and `admit_local` have it too. They also see what NAT chains
  * do not: the later packets of a UDP flow, and untracked ones. The copy in the NAT chains covers
  * the moment in which a packet passes the filter of one table and the NAT of its replacement.
- * The filter chain `closed` keeps ports without endpoints from the host's own listeners.
+ * The filter chain `closed` refuses ports without endpoints before the host's own listeners.
  */
 #include "tables/dnat_table.h"
 
@@ -152,7 +152,7 @@ static void put_closure(struct nft_batch *b, const struct port_range *range)
         return;
     if_to_range(b, range);
     nft_if_ct_bits(b, NFT_CT_STATE, NF_CT_STATE_BIT(IP_CT_ESTABLISHED), 0);
-    nft_verdict(b, NF_DROP);
+    nft_refuse(b, range->first->protocol == IPPROTO_TCP);
 }
 
 /* An open TCP connection outlives a change of the ranges. A UDP flow would never end. */
@@ -371,7 +371,8 @@ int dnat_table_check(enum ip_family family, bool spreads, struct err *err)
                                 .port = 1,
                                 .protocol = IPPROTO_TCP,
                                 .endpoints = endpoints,
-                                .count = spreads ? 2 : 1};
+                                .count = spreads ? 2 : 1,
+                                .is_closed = true};
     struct mnl_socket *nl = netlink_socket_new(NETLINK_NETFILTER);
     int r = nl == NULL ? -errno
                        : nft_try_table(nl, "steellb_check", NFPROTO_INET, fill,
@@ -384,7 +385,7 @@ int dnat_table_check(enum ip_family family, bool spreads, struct err *err)
     if (r < 0)
         return err_set(err, r,
                        "nftables rejects the forwarding rules (%s); the kernel needs nf_tables, "
-                       "nft_chain_nat and nft_nat%s",
-                       strerror(-r), spreads ? ", with nft_ct, nft_hash and nft_masq" : "");
+                       "nft_chain_nat, nft_nat, nft_ct and nft_reject_inet%s",
+                       strerror(-r), spreads ? ", with nft_hash and nft_masq" : "");
     return 0;
 }
