@@ -121,3 +121,18 @@ def test_node_ips_stay(steellb, write, request_):
                web({MARK: "nodes", **request_}, "192.0.2.11")]
     result = steellb("plan", "-f", write("all.yaml", *objects))
     assert "default/web  192.0.2.11" in result.out and "so it keeps its IP" in result.out, result.out
+
+
+def test_check_warns_of_two_requests_for_one_ip(steellb, write):
+    rival = annotated(service("www"), {IPS: HELD})
+    result = steellb("check", "-o", "json", "-f", write("all.yaml", *BASE, web({IPS: HELD}), rival))
+    (text,) = [w["message"] for w in result.json["warnings"] if w["name"] == "www"]
+    assert result.status == 0 and f"{HELD} is in use by default/web" in text
+
+
+@pytest.mark.parametrize("field, is_named", [("loadBalancerSourceRange", True), ("LoadbalancerSourceRanges", True),
+                                             ("loadBalancerSourceRanges", False), ("someFieldOfALaterKubernetes", False)])
+def test_check_warns_of_misspelled_source_ranges(steellb, write, field, is_named):
+    made = web({})
+    made["spec"][field] = ["198.51.100.0/24"]
+    assert ("did you mean loadBalancerSourceRanges?" in steellb("check", "-f", write("all.yaml", *BASE, made)).out) == is_named

@@ -3,6 +3,8 @@
 #include "cli/cli.h"
 #include "cli/input.h"
 #include "cli/plan_print.h"
+#include "diagnose/plan_pending.h"
+#include "ipam/ipam_request.h"
 
 static const char check_help[] =
     "Usage: steellb check [-f PATH...] [OPTION]...\n"
@@ -46,6 +48,27 @@ static void print_text(const struct plan *p, const struct fault_list *assumed)
     term_print(&t, p->faults.count == 0 ? TERM_GOOD : TERM_BAD, "%s\n", text_str(&summary));
 }
 
+/* The plan warns of what no pool can meet. The other commands show these Services as pending. */
+static void warn_of_taken_requests(struct plan *p)
+{
+    CLEANUP(arena_freep) struct arena *a = arena_new();
+
+    for (size_t i = 0; i < p->count && p->cfg != NULL; i++) {
+        const struct ipam_service *s = &p->allocations[i];
+        struct ipam_reason unused;
+        struct view v;
+
+        if (s->verdict.addr_count > 0 || s->service->service.part > 0 ||
+            ipam_request_text(s->service) == NULL ||
+            ipam_check_request(p->ipam, s->service, a, &unused) != IPAM_OK)
+            continue;
+        v = view_of(p, i, a);
+        fault_add(&p->warnings, s->service, "it would not get the IP that it requests: %s",
+                  plan_pending_text(&v, a));
+        arena_reset(a);
+    }
+}
+
 static int check(const struct cli_options *o)
 {
     CLEANUP(err_done) struct err err = {0};
@@ -56,6 +79,7 @@ static int check(const struct cli_options *o)
         fprintf(stderr, "steellb check: %s\n", err_text(&err));
         return CLI_UNREADABLE;
     }
+    warn_of_taken_requests(in->plan);
     if (o->json)
         print_json(in->plan, &in->manifest.assumed);
     else

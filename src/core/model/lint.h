@@ -13,6 +13,9 @@
 
 /* Warns about each field that the schema of the document's kind lacks. Only for MetalLB's kinds. */
 void lint_fields(const json_t *doc, struct fault_list *warnings);
+/* Warns about a misspelled loadBalancerSourceRanges in a Service, which would admit every client.
+ */
+void lint_source_ranges(const json_t *doc, struct fault_list *warnings);
 
 /* Warns about a document that object_decode ignored because its kind or version does not exist, if
  * it belongs to MetalLB or resembles a known kind. True when it has warned. */

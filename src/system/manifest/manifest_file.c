@@ -274,6 +274,8 @@ int load_object(struct load *l, json_t *doc, unsigned line, struct err *err)
         return 0;
     if (manifest_is_config(placed))
         lint_fields(placed, &l->warnings);
+    else if (manifest_is_core(placed, OBJ_SERVICE))
+        lint_source_ranges(placed, &l->warnings);
     if (l->m->read_live != NULL)
         l->m->hooks->merge_live(l, &placed);
     result = object_decode(&o, placed, origin, &faults, err);
