@@ -169,5 +169,6 @@ def test_a_workload_relabels_the_pods_of_a_cluster(on_cluster, labels, others, s
 
 def test_the_pods_of_a_workload_cannot_be_read(on_cluster, api):  # noqa: F811
     api.forbidden = "default/pods"
-    assert on_cluster([*BASE, db(), published()], workload({"set": "db"}, namespace=None)).status == 4
+    relabeled = workload({"set": "db", "app": "db2"}, namespace=None, selector={"set": "db"})
+    assert on_cluster([*BASE, db(), published()], relabeled).status == 4
     assert on_cluster([*BASE, db(), published()], workload(namespace=None)).status == 0
