@@ -55,6 +55,8 @@ FILES = {"lb/pool.yaml": pool("home", "192.0.2.240/29"), "lb/l2.yaml": l2(), "ap
 UNPLACED = {"app/web.yaml": web(namespace=None), "app/pods.yaml": workload(namespace=None)}
 APART = pods(None) | built("web.yaml") | {"pods/o.yaml": workload(), "pods/kustomization.yaml": {"resources": ["o.yaml"]}}
 GREEN = {"app/green.yaml": workload(OTHER, name="green")}
+POD_NAME, POD_INDEX = {"statefulset.kubernetes.io/pod-name": "web-0"}, {"apps.kubernetes.io/pod-index": "0"}
+STATEFUL = pods(workload(kind="StatefulSet"))
 
 
 @pytest.fixture
@@ -79,7 +81,16 @@ def test_a_service_loses_its_workload(compare, kind, edit):
     assert result.status == 4 and LOST in result.out, result.out
 
 
+@pytest.mark.parametrize("selector", [POD_NAME, WEB | POD_NAME, WEB | POD_INDEX], ids=str)
+@pytest.mark.parametrize("edit", [None, {}, {"kind": "StatefulSet", "name": "we"}, {"kind": "StatefulSet", "image": "web:2"}], ids=str)
+def test_a_service_for_one_replica(compare, selector, edit):
+    result = compare(STATEFUL | {"app/web.yaml": web(selector)}, pods(None if edit is None else workload(**edit)))
+    is_lost = not edit or ("name" in edit and selector != WEB | POD_INDEX)
+    assert (result.status, LOST in result.out) == ((4, True) if is_lost else (0, False)), result.out
+
+
 HARMFUL = {
+    "a replica that it lacks": (STATEFUL, {"app/web.yaml": web({"apps.kubernetes.io/pod-index": "1"})}, "its selector changes"),
     "one of two labels": ({"app/web.yaml": web(WEB | {"v": "1"})} | pods(workload(WEB | {"v": "1"})),
                           pods(workload(WEB | {"v": "2"})), LOST),
     "a CronJob remains": ({"app/backup.yaml": workload(kind="CronJob")}, pods(None), LOST),
@@ -153,6 +164,13 @@ def test_a_new_application_with_a_mistake(plan, other):  # noqa: F811
     assert "1 new Service would not work" in plan([*BASE, db(), published(), pod()], written("web", "web"), other).out
 
 
+@pytest.mark.parametrize("label", [POD_NAME, POD_INDEX], ids=str)
+def test_a_new_service_for_one_replica_would_work(plan, label):  # noqa: F811
+    new = web(WEB | label, namespace="default")
+    result = plan([*BASE, db(), published(), pod()], new, workload(kind="StatefulSet", namespace="default"))
+    assert result.status == 0 and "default/web  gets" in result.out and "warning" not in result.out, result.out
+
+
 def test_an_ip_in_use_does_not_wait_for_new_pods(plan):  # noqa: F811
     result = plan([*BASE, db(), published(), pod()], db("web"), workload(namespace="default"))
     assert result.status == 4 and "Apply the workload first" in result.out, result.out
@@ -165,6 +183,17 @@ def test_a_workload_relabels_the_pods_of_a_cluster(on_cluster, labels, others, s
     own["metadata"]["labels"] |= selector
     result = on_cluster([*BASE, db(), published(), own, *others], workload(labels | selector, namespace=None, selector=selector))
     assert result.status == status and "nothing changes" not in result.out, result.out
+
+
+@pytest.mark.parametrize("label", [POD_NAME, POD_INDEX, {"role": "primary"}], ids=str)
+@pytest.mark.parametrize(("app", "status"), [("db", 0), ("db2", 4)])
+def test_pods_have_labels_that_their_template_lacks(on_cluster, label, app, status):  # noqa: F811
+    own, served, selector = pod(), db(), {"set": "db"}
+    own["metadata"]["labels"] |= selector | label
+    served["spec"]["selector"] |= label
+    edit = workload({"app": app} | selector, "StatefulSet", namespace=None, selector=selector)
+    result = on_cluster([*BASE, served, published(), own], edit, workload(OTHER, name="unrelated", namespace=None))
+    assert result.status == status, result.out
 
 
 def test_the_pods_of_a_workload_cannot_be_read(on_cluster, api):  # noqa: F811

@@ -5,6 +5,8 @@
 #include "model/decode.h"
 #include "repository/ours.h"
 
+#include <string.h>
+
 static json_t *member_at(const json_t *json, const char *key, const char *key_below)
 {
     return json_object_get(json_object_get(json, key), key_below);
@@ -34,6 +36,30 @@ static json_t *labels_of(const struct document *workload)
 static const char *namespace_of(const struct manifest *m, const struct document *d)
 {
     return repository_namespace_for(m, d->json);
+}
+
+/* The StatefulSet controller adds these labels, which are not in the template. */
+static const char POD_NAME[] = "statefulset.kubernetes.io/pod-name";
+static const char POD_INDEX[] = "apps.kubernetes.io/pod-index";
+
+static bool is_stateful_set(const struct document *d)
+{
+    return str_eq(json_member_text(d->json, "kind"), "StatefulSet");
+}
+
+/* Whether the controller gives this label to a replica whose ordinal is at most `last`. */
+static bool labels_a_replica(const struct document *d, const char *label, const char *value,
+                             uint64_t last)
+{
+    const char *name = repository_meta_text(d->json, "name");
+    const size_t len = strlen(name);
+    uint64_t ordinal;
+
+    if (value == NULL || !is_stateful_set(d))
+        return false;
+    if (str_eq(label, POD_NAME) && strncmp(value, name, len) == 0 && value[len] == '-')
+        return parse_uint(&ordinal, value + len + 1, 0, last);
+    return str_eq(label, POD_INDEX) && parse_uint(&ordinal, value, 0, last);
 }
 
 /* --- two versions of the files --- */
@@ -71,7 +97,8 @@ static void index_done(struct index *x)
 static const char *label_key(struct index *x, const struct document *d, bool by_folder,
                              const char *label, const json_t *value)
 {
-    const char *text = json_is_string(value) ? json_string_value(value) : "";
+    const bool is_per_replica = str_eq(label, POD_NAME) || str_eq(label, POD_INDEX);
+    const char *text = json_is_string(value) && !is_per_replica ? json_string_value(value) : "";
 
     return by_folder
                ? arena_printf(x->arena, "/%d %s=%s", d->folder, label, text)
@@ -84,13 +111,16 @@ static const char *service_key(struct index *x, int folder, const struct documen
                         repository_meta_text(service->json, "name"));
 }
 
-static void add_bearer(struct index *x, const char *key, const struct document *workload)
+static void add_bearer(struct index *x, const struct document *workload, const char *label,
+                       const json_t *value)
 {
-    struct bearer *b = arena_alloc(x->arena, sizeof(*b));
+    for (int by_folder = 0; by_folder <= 1; by_folder++) {
+        struct bearer *b = arena_alloc(x->arena, sizeof(*b));
 
-    b->workload = workload;
-    b->next = map_put_str(&x->bearers, key, b);
-    b->count = b->next != NULL ? b->next->count + 1 : 1;
+        b->workload = workload;
+        b->next = map_put_str(&x->bearers, label_key(x, workload, by_folder, label, value), b);
+        b->count = b->next != NULL ? b->next->count + 1 : 1;
+    }
 }
 
 static bool is_served(const struct repository *r, const struct document *d)
@@ -111,8 +141,11 @@ static void index_add(struct index *x, const struct document *d)
         (void)map_put_str(&x->services, service_key(x, d->folder, d), x);
     json_object_foreach(labels, label, value)
     {
-        add_bearer(x, label_key(x, d, false, label, value), d);
-        add_bearer(x, label_key(x, d, true, label, value), d);
+        add_bearer(x, d, label, value);
+    }
+    if (is_stateful_set(d)) {
+        add_bearer(x, d, POD_NAME, NULL);
+        add_bearer(x, d, POD_INDEX, NULL);
     }
 }
 
@@ -137,14 +170,16 @@ static const struct bearer *candidates(struct index *x, const struct document *s
     return fewest;
 }
 
-static bool selects(json_t *selector, const json_t *labels)
+static bool selects(json_t *selector, const struct document *workload)
 {
+    const json_t *labels = labels_of(workload);
     const char *label;
     json_t *value;
 
     json_object_foreach(selector, label, value)
     {
-        if (!json_equal(json_object_get(labels, label), value))
+        if (!json_equal(json_object_get(labels, label), value) &&
+            !labels_a_replica(workload, label, json_string_value(value), UINT64_MAX))
             return false;
     }
     return true;
@@ -155,7 +190,7 @@ static enum lack lack_with(struct index *x, const struct document *service,
 {
     const char *kind = json_member_text(workload->json, "kind");
 
-    if (!selects(member_at(service->json, "spec", "selector"), labels_of(workload)))
+    if (!selects(member_at(service->json, "spec", "selector"), workload))
         return LACKS_WORKLOAD;
     /* A folder with its own copy of the Service is for another cluster. */
     if (workload->folder != service->folder &&
@@ -225,11 +260,16 @@ void repository_note_workloads(const struct manifest *m, struct ours *ours)
 
 /* --- the Pods of one Service --- */
 
-static bool has_labels(const json_t *labels, const struct label_set *wanted)
+/* A new selector must not name a replica that does not exist. */
+static bool has_labels(const struct document *d, const struct label_set *wanted)
 {
+    const json_int_t replicas = json_integer_value(member_at(d->json, "spec", "replicas"));
+
     for (size_t i = 0; i < wanted->count; i++) {
-        if (!str_eq(json_string_value(json_object_get(labels, wanted->items[i].key)),
-                    wanted->items[i].value))
+        const char *label = wanted->items[i].key, *value = wanted->items[i].value;
+
+        if (!str_eq(json_string_value(json_object_get(labels_of(d), label)), value) &&
+            !labels_a_replica(d, label, value, replicas > 1 ? (uint64_t)replicas - 1 : 0))
             return false;
     }
     return true;
@@ -239,7 +279,7 @@ static bool is_workload_of(const struct manifest *m, const struct document *d,
                            const struct object *service)
 {
     return str_eq(namespace_of(m, d), service->meta.namespace) &&
-           has_labels(labels_of(d), &service->service.selector);
+           has_labels(d, &service->service.selector);
 }
 
 /* The API server refuses a new selector of a workload, so its Pods would keep their old labels. */
@@ -284,17 +324,33 @@ int workloads_read_pods(void *arg, const struct object *service, struct store *i
 
 /* --- a change of a cluster --- */
 
-/* Whether a workload of the input controls Pods with these labels. With `are_partial`, they may
- * have further ones. */
-static bool is_controlled(const struct manifest *m, const char *namespace,
-                          const struct label_set *labels, bool are_partial)
+/* A label that the template merely lacks may come from a controller or an operator. */
+static bool contradicts(const struct document *d, const json_t *own_selector,
+                        const struct label_set *wanted)
+{
+    for (size_t i = 0; i < wanted->count; i++) {
+        const char *label = wanted->items[i].key;
+        const json_t *value = json_object_get(labels_of(d), label);
+
+        if (value != NULL ? !str_eq(json_string_value(value), wanted->items[i].value)
+                          : json_object_get(own_selector, label) != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* Whether a workload of the input takes Pods with these labels away from the Service. With
+ * `are_partial`, they may have further ones. */
+static bool is_relabeled(const struct manifest *m, const struct object *service,
+                         const struct label_set *labels, bool are_partial)
 {
     const struct document_list *all = &m->repository->built_apart;
 
     for (size_t i = 0; i < all->count; i++) {
         json_t *selector = member_at(all->items[i].json, "spec", "selector"), *value;
         json_t *wanted = json_object_get(selector, "matchLabels");
-        bool matches = wanted != NULL && str_eq(namespace_of(m, &all->items[i]), namespace);
+        bool matches =
+            wanted != NULL && str_eq(namespace_of(m, &all->items[i]), service->meta.namespace);
         const char *label;
 
         json_object_foreach(wanted, label, value)
@@ -303,7 +359,7 @@ static bool is_controlled(const struct manifest *m, const char *namespace,
 
             matches &= own != NULL ? str_eq(own, json_string_value(value)) : are_partial;
         }
-        if (matches)
+        if (matches && contradicts(&all->items[i], wanted, &service->service.selector))
             return true;
     }
     return false;
@@ -322,7 +378,7 @@ static const char *doubt_about(const struct manifest *m, const struct object *se
         if (is_workload_of(m, &r->built_apart.items[i], service))
             return NULL;
     }
-    if (!is_controlled(m, service->meta.namespace, &service->service.selector, true))
+    if (!is_relabeled(m, service, &service->service.selector, true))
         return NULL;
     live = store_new();
     if (cluster->read(cluster->arg, service, live, &err) < 0)
@@ -330,7 +386,7 @@ static const char *doubt_about(const struct manifest *m, const struct object *se
                             err_text(&err));
     pods = store_list(live, OBJ_POD);
     for (size_t i = 0; i < pods.count; i++) {
-        if (!is_controlled(m, service->meta.namespace, &pods.items[i]->meta.labels, false))
+        if (!is_relabeled(m, service, &pods.items[i]->meta.labels, false))
             return NULL;
     }
     return pods.count > 0 ? "its selector does not match the new Pod template of its workload, and "
