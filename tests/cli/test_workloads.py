@@ -102,6 +102,7 @@ HARMFUL = {
                                    pods(workload(OTHER, namespace=None)), LOST),
     "no longer a resource": (UNPLACED | built(namespace="shop"), built("web.yaml", namespace="shop"), LOST),
     "common labels": (UNPLACED | built(namespace="shop", commonLabels={"a": "b"}), pods(workload(OTHER)), LOST),
+    "common labels skip a Rollout": (built(commonLabels={"a": "b"}), pods(workload(kind="Rollout")), LOST),
     "template labels": (pods(workload({"a": "b"})) | built(labels=[{"pairs": WEB, "includeTemplates": True}]),
                         built(labels=[{"pairs": WEB}]), LOST),
     "a patch relabels it": (built(), patched([{"op": "replace", "path": "/spec/template/metadata/labels/app", "value": "b"}]), LOST),
@@ -129,6 +130,7 @@ HARMLESS = {
     "replicas": ({}, pods(workload(replicas=3))),
     "a further label": ({}, pods(workload(WEB | {"a": "b"}))),
     "another name and kind": ({}, pods(workload(kind="StatefulSet", name="b"))),
+    "a built-in kind with common labels": (built(commonLabels={"a": "b"}), STATEFUL),
     "another directory": ({}, pods(None) | {"pods/o.yaml": workload()}),
     "one of two": ({"app/canary.yaml": workload(name="canary")}, pods(None)),
     "with its Service": ({}, pods(None) | {"app/web.yaml": None}),
@@ -148,6 +150,16 @@ HARMLESS = {
 def test_a_service_keeps_its_pods(compare, base, change):
     result = compare(base, change)
     assert result.status == 0 and "(Deployment)" not in result.out, result.out
+
+
+@pytest.mark.parametrize("folder", ["app", "prod"])
+@pytest.mark.parametrize("field", ["commonLabels", "nameReference"])
+def test_configurations_can_label_a_rollout(compare, folder, field):
+    labels = [{"kind": "Rollout", "path": "spec/template/metadata/labels", "create": True}]
+    base = built(configurations=["c.yaml"]) | overlay("prod", "app") | {"app/c.yaml": {field: labels if field == "commonLabels" else []}}
+    base[f"{folder}/kustomization.yaml"]["commonLabels"] = {"a": "b"}
+    result = compare(base, pods(workload(kind="Rollout")))
+    assert (LOST in result.out) == (field == "nameReference"), result.out
 
 
 # --- known Pods ---

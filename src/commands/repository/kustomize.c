@@ -149,6 +149,16 @@ static void complete_labels(const struct kustomization *k, json_t *parent, const
         (void)json_object_set(parent, key, all);
 }
 
+static bool is_built_in_workload(const json_t *object)
+{
+    const char *kinds[] = {"Deployment", "StatefulSet",           "DaemonSet",
+                           "ReplicaSet", "ReplicationController", "Job",
+                           "CronJob"};
+
+    return string_list_has(&(struct string_list){kinds, ARRAY_SIZE(kinds)},
+                           json_member_text(object, "kind"));
+}
+
 static void complete_workload(const struct kustomization *k, json_t *spec, json_t *template)
 {
     if (json_object_get(template, "metadata") == NULL)
@@ -169,7 +179,8 @@ json_t *kustomize_complete(const struct kustomization *k, const json_t *object)
     (void)json_object_set_new(changed, "metadata", metadata);
     if (manifest_is_core(changed, OBJ_SERVICE))
         complete_labels(k, json_object_get(changed, "spec"), "selector");
-    else if (workloads_template(changed) != NULL)
+    else if (workloads_template(changed) != NULL &&
+             (k->labels_custom_kinds || is_built_in_workload(changed)))
         complete_workload(k, json_object_get(changed, "spec"), workloads_template(changed));
     return changed;
 }
@@ -451,14 +462,18 @@ static bool lay_over(struct built *b, size_t from, size_t until, const struct do
     return false;
 }
 
-static void build(struct built *b, const struct repository *r, int folder, unsigned depth)
+/* Returns whether the folder or one of its bases has `configurations` that can affect labels. */
+static bool build(struct built *b, const struct repository *r, int folder, unsigned depth)
 {
     const struct repository_folder *f = &r->folders[folder];
     const bool is_too_deep = f->below_count > 0 && depth == DEPTH_MAX;
+    const char *configurations = repository_unsupported_configurations(f);
+    struct kustomization k = f->kustomization; /* borrowed */
     size_t from = b->count, own;
 
+    k.labels_custom_kinds = configurations != NULL;
     for (size_t i = 0; i < f->below_count && depth < DEPTH_MAX; i++)
-        build(b, r, f->below[i], depth + 1);
+        k.labels_custom_kinds |= build(b, r, f->below[i], depth + 1);
     if (is_too_deep)
         fault_add(b->warnings, NULL,
                   "%s: the folders that it names are ignored, because kustomizations are nested "
@@ -467,7 +482,7 @@ static void build(struct built *b, const struct repository *r, int folder, unsig
     b->current = f;
     note_unsupported(b, is_too_deep ? "deeply nested bases" : f->unsupported);
     note_unsupported(b, kustomize_unsupported_field(&f->kustomization));
-    note_unsupported(b, repository_unsupported_configurations(f));
+    note_unsupported(b, configurations);
     b->has_unknown_objects |= f->unsupported != NULL || f->has_unread_resource || is_too_deep ||
                               json_object_get(f->kustomization.json, "helmCharts") != NULL ||
                               json_object_get(f->kustomization.json, "generators") != NULL;
@@ -480,9 +495,10 @@ static void build(struct built *b, const struct repository *r, int folder, unsig
         if (l->document->is_patch)
             patch_all(b, from, l->document);
     }
-    complete_all(b, from, &f->kustomization);
+    complete_all(b, from, &k);
     for (size_t i = from; i < b->count; i++)
         b->items[i].folder = folder;
+    return k.labels_custom_kinds;
 }
 
 static void add_digests(struct unrendered *u, const struct repository *r, int folder,

@@ -25,6 +25,7 @@ struct kustomization {
     size_t resource_count, resource_cap;
     struct kustomize_patch *patches; /* owned array */
     size_t patch_count, patch_cap;
+    bool labels_custom_kinds; /* also their Pod templates, as `configurations` can ask for */
 };
 
 /* Ignores fields of a wrong type. */
