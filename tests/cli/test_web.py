@@ -387,6 +387,15 @@ def test_what_if_says_what_the_status_0_hides(page, change, caveat):
     assert (shown["exitStatus"], shown.get("caveat")) == (0, caveat), shown["output"]
 
 
+@pytest.mark.parametrize("change, caveat", [
+    (deployment("db") | {"status": {}}, None), (deployment("db") | {"metadata": {"name": "second"}}, None),
+    ({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "db"}}, "ignored")], ids=["edited", "new", "no workload"])
+def test_what_if_does_not_ignore_a_workload(web, write, change, caveat):
+    page = web("--no-open", "-f", write("in.yaml", *objects(), deployment("db"), service("db", selector={"app": "db"})))
+    shown = page.what_if(pasted=json.dumps(change))
+    assert (shown["exitStatus"], shown.get("caveat")) == (0, caveat), shown["output"]
+
+
 def test_what_if_says_that_a_change_corrects_the_errors(web, write):
     page = web("--no-open", "-f", write("in.yaml", *objects(), pool("second", "192.0.2.248/30")))
     shown = page.what_if(pasted=json.dumps(pool("second", "192.0.2.0/30")))

@@ -330,6 +330,7 @@ int input_read_over(struct input *ret, const struct input *below,
     store_lay_over(in.manifest.store, below->manifest.store);
     predict_endpoints(&in.manifest, &below->manifest,
                       &(struct pod_source){input_live_read_pods, &live});
+    in.edits_workloads = repository_unrendered(&in.manifest)->has_workloads;
     evaluate_over(&in, below->manifest.store, options);
     *ret = TAKE_STRUCT(in);
     return 0;

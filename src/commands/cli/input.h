@@ -15,6 +15,7 @@ struct input {
     char *default_namespace;      /* the context's; owned; NULL with files alone */
     bool is_listed[OBJECT_KINDS]; /* all objects of the kind were read from a cluster */
     bool is_refused[OBJECT_KINDS];
+    bool edits_workloads; /* a change that was laid over other objects has one, and it was read */
 };
 
 /* What to read from files. Everything that it points to must outlive the input. */

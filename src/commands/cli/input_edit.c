@@ -172,6 +172,7 @@ int input_edit_objects(struct input *in, const struct path_list *edit, const cha
     drop_replaced(&to->faults, from);
     fault_move_all(&to->faults, &from->faults);
     if (to->repository != NULL) {
+        in->edits_workloads = repository_unrendered(from)->has_workloads;
         replace_known(to->store, from->store);
         return 0;
     }

@@ -110,7 +110,8 @@ static bool has_new_warning(const struct diff *d)
 }
 
 /* One of the values of WhatIf.caveat in page/documents.d.ts, or NULL. */
-static const char *caveat_of(const struct diff *d, const struct path_list *files)
+static const char *caveat_of(const struct diff *d, const struct input *in,
+                             const struct path_list *files)
 {
     if (!d->comparable)
         return d->new->faults.count == 0 ? "corrects" : NULL;
@@ -120,7 +121,8 @@ static const char *caveat_of(const struct diff *d, const struct path_list *files
         if (d->addresses[i].to_count == 0)
             return "releases";
     }
-    if (!has_object_from(d->new->store, files) && (d->old->is_cluster || diff_is_empty(d)))
+    if (!in->edits_workloads && !has_object_from(d->new->store, files) &&
+        (d->old->is_cluster || diff_is_empty(d)))
         return "ignored";
     if (d->old->cfg == NULL)
         return "corrects";
@@ -162,8 +164,9 @@ static json_t *unannounced_of(const struct diff *d)
     return all;
 }
 
-static json_t *effect(const struct diff *d, const struct manifest *m, const struct path_list *files)
+static json_t *effect(const struct diff *d, const struct input *in, const struct path_list *files)
 {
+    const struct manifest *m = &in->manifest;
     CLEANUP(xfreep) char *text = printed(d, &m->assumed, false);
     CLEANUP(xfreep) char *json = printed(d, &m->assumed, true);
     json_t *findings = json_array();
@@ -178,8 +181,8 @@ static json_t *effect(const struct diff *d, const struct manifest *m, const stru
     add_faults(findings, "warning", &d->warnings, m->store, files);
     add_faults(findings, "assumed", &m->assumed, m->store, files);
     return json_pack("{s:i, s:s*, s:o, s:o, s:o*, s:o}", "exitStatus", diff_exit_status(d),
-                     "caveat", caveat_of(d, files), "output", json_text(text), "findings", findings,
-                     "diff", json_loads(json, 0, NULL), "unannounced", unannounced_of(d));
+                     "caveat", caveat_of(d, in, files), "output", json_text(text), "findings",
+                     findings, "diff", json_loads(json, 0, NULL), "unannounced", unannounced_of(d));
 }
 
 json_t *web_what_if(const struct web_source *s, const struct path_list *files)
@@ -196,5 +199,5 @@ json_t *web_what_if(const struct web_source *s, const struct path_list *files)
     if (before == NULL)
         return unreadable(err_text(&err), files);
     diff_compute(&d, before, q.files.plan);
-    return effect(&d, &q.files.manifest, files);
+    return effect(&d, &q.files, files);
 }
