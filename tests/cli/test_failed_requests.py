@@ -136,3 +136,8 @@ def test_check_warns_of_misspelled_source_ranges(steellb, write, field, is_named
     made = web({})
     made["spec"][field] = ["198.51.100.0/24"]
     assert ("did you mean loadBalancerSourceRanges?" in steellb("check", "-f", write("all.yaml", *BASE, made)).out) == is_named
+
+
+def test_check_warns_of_source_ranges_outside_the_spec(steellb, write):
+    made = {**web({}), "loadBalancerSourceRanges": ["198.51.100.0/24"]}
+    assert "it belongs under spec" in steellb("check", "-f", write("all.yaml", *BASE, made)).out
