@@ -136,6 +136,12 @@ def test_a_udp_flow_follows_the_port_of_the_slice(site):
     until(lambda: site.answers([flow]) == [f"{SERVER} 2222"], PATIENCE, "the new port")
 
 
+@pytest.mark.parametrize("offered, listed", [([2222, 22], [2222, 22]), ([22], [2222, 22]), ([2222, 22], [2222])])
+def test_ports_without_names_keep_their_numbers(site, offered, listed):
+    site.start(service("web", ports=[{"port": port} for port in offered]), backend([{"port": port} for port in listed]))
+    site.expect({Attempt(INSIDE, VIP, port): f"{SERVER} {port}" for port in offered})
+
+
 def test_a_port_that_the_slice_lacks(site):
     site.assign(VIP)
     site.start(web(), backend([{**BOTH[0], "name": "other"}, BOTH[1]]))

@@ -104,7 +104,7 @@ static void add_endpoints(const struct collector *c, const struct decide_service
     f->is_closed = true;
     for (size_t i = 0; i < s->slices.count; i++) {
         const struct endpoint_slice *slice = &s->slices.items[i]->slice;
-        const uint16_t target = plan_forward_port(slice, port);
+        const uint16_t target = plan_forward_port(slice, &s->service->service, port);
 
         for (size_t k = 0; target != 0 && k < slice->endpoint_count; k++) {
             const struct endpoint *e = &slice->endpoints[k];

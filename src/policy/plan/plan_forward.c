@@ -7,14 +7,27 @@
 
 /* --- ports --- */
 
-uint16_t plan_forward_port(const struct endpoint_slice *slice, const struct service_port *port)
+static bool has_namesake(const struct service_port *all, size_t count,
+                         const struct service_port *port)
 {
-    if (slice->port_count > 0)
+    size_t found = 0;
+
+    for (size_t i = 0; i < count && found < 2; i++)
+        found += str_eq(all[i].name, port->name) && str_eq(all[i].protocol, port->protocol);
+    return found > 1;
+}
+
+/* The API server demands unique names, but files can have several ports without one. */
+uint16_t plan_forward_port(const struct endpoint_slice *slice, const struct service *s,
+                           const struct service_port *port)
+{
+    if (slice->port_count > 0 && !has_namesake(s->ports, s->port_count, port) &&
+        !has_namesake(slice->ports, slice->port_count, port))
         return slice_find_port(slice, port);
     return port->target != 0 ? port->target : port->port;
 }
 
-static bool lacks_port_in(enum ip_family family, struct object_list slices,
+static bool lacks_port_in(enum ip_family family, struct object_list slices, const struct service *s,
                           const struct service_port *port)
 {
     bool has_endpoint = false;
@@ -24,16 +37,17 @@ static bool lacks_port_in(enum ip_family family, struct object_list slices,
 
         if (endpoint_find_on(one, NULL, family, endpoint_counts) == NULL)
             continue;
-        if (plan_forward_port(&slices.items[i]->slice, port) != 0)
+        if (plan_forward_port(&slices.items[i]->slice, s, port) != 0)
             return false;
         has_endpoint = true;
     }
     return has_endpoint;
 }
 
-bool plan_forward_lacks_port(struct object_list slices, const struct service_port *port)
+bool plan_forward_lacks_port(struct object_list slices, const struct service *s,
+                             const struct service_port *port)
 {
-    return lacks_port_in(IP_V4, slices, port) || lacks_port_in(IP_V6, slices, port);
+    return lacks_port_in(IP_V4, slices, s, port) || lacks_port_in(IP_V6, slices, s, port);
 }
 
 static void warn_about_ports(const struct object *o, struct object_list slices,
@@ -42,7 +56,7 @@ static void warn_about_ports(const struct object *o, struct object_list slices,
     for (size_t i = 0; i < o->service.port_count; i++) {
         const struct service_port *port = &o->service.ports[i];
 
-        if (plan_forward_lacks_port(slices, port))
+        if (plan_forward_lacks_port(slices, &o->service, port))
             fault_add(warnings, o,
                       "port %u lacks endpoints, because their EndpointSlice lists no %s port with "
                       "the name \"%s\" and a number; add that port to the EndpointSlice",

@@ -8,10 +8,12 @@
 #include "plan/plan.h"
 
 /* The port of the slice's endpoints that serves a port of the Service, or 0. */
-uint16_t plan_forward_port(const struct endpoint_slice *slice, const struct service_port *port);
+uint16_t plan_forward_port(const struct endpoint_slice *slice, const struct service *s,
+                           const struct service_port *port);
 
 /* Whether the slices have endpoints that count, in a family in which none of them has the port. */
-bool plan_forward_lacks_port(struct object_list slices, const struct service_port *port);
+bool plan_forward_lacks_port(struct object_list slices, const struct service *s,
+                             const struct service_port *port);
 
 /* Adds a warning for each field of a Service from the store that the process does not honor. */
 void plan_forward_warn(const struct plan *p, const struct object *service,
