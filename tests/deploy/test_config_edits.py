@@ -364,6 +364,13 @@ def test_the_pool_of_make_install_outlives_the_release(site, is_upgraded):
         assert site.admin.get("L2Advertisement", "default", NAMESPACE)["spec"] == {"ipAddressPools": ["default"]}
 
 
+def test_a_reinstallation_sets_the_new_range_of_the_kept_pool(site):
+    site.install(addresses=WHOLE)
+    site.helm("uninstall")
+    site.install(addresses="203.0.113.0/29")
+    assert site.specs()["default"]["addresses"] == ["203.0.113.0/29"]
+
+
 def test_null_deletes_the_pool_of_make_install(site):
     site.install(addresses=WHOLE)
     site.install(site.values({"ipAddressPools": {"home": {"spec": {"addresses": [WHOLE]}}, "default": None}}),
