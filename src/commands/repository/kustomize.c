@@ -344,15 +344,6 @@ static const char *name_of(const json_t *doc)
     return json_member_text(json_object_get(doc, "metadata"), "name");
 }
 
-bool kustomize_is_same_object(const json_t *a, const json_t *b)
-{
-    const char *x = json_member_text(json_object_get(a, "metadata"), "namespace");
-    const char *y = json_member_text(json_object_get(b, "metadata"), "namespace");
-
-    return str_eq(json_member_text(a, "kind"), json_member_text(b, "kind")) &&
-           str_eq(name_of(a), name_of(b)) && (*x == '\0' || *y == '\0' || str_eq(x, y));
-}
-
 static bool is_patched_by(const struct document *patch, const json_t *object)
 {
     return patch->target != NULL ? kustomize_targets(patch->target, object)
@@ -605,17 +596,6 @@ void repository_build_apart(struct repository *r, const struct document_list *or
 }
 
 /* --- several definitions --- */
-
-const char *repository_namespace_for(const struct manifest *m, const json_t *doc)
-{
-    const char *given = json_member_text(json_object_get(doc, "metadata"), "namespace");
-
-    if (*given != '\0')
-        return given;
-    if (manifest_is_config(doc) || manifest_is_settled(doc))
-        return m->namespace;
-    return m->apply_namespace != NULL ? m->apply_namespace : "default";
-}
 
 static bool is_pinned(const json_t *doc)
 {

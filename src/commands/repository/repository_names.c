@@ -109,3 +109,24 @@ bool repository_makes_service(const struct repository *r, const json_t *doc)
            (is_custom && !manifest_is_config(doc) && !unrendered_is_release(doc) &&
             unrendered_has_load_balancer(&r->unrendered, json_object_get(doc, "spec")));
 }
+
+const char *repository_namespace_for(const struct manifest *m, const json_t *doc)
+{
+    const char *given = json_member_text(json_object_get(doc, "metadata"), "namespace");
+
+    if (*given != '\0')
+        return given;
+    if (manifest_is_config(doc) || manifest_is_settled(doc))
+        return m->namespace;
+    return m->apply_namespace != NULL ? m->apply_namespace : "default";
+}
+
+bool kustomize_is_same_object(const json_t *a, const json_t *b)
+{
+    const char *x = json_member_text(json_object_get(a, "metadata"), "namespace");
+    const char *y = json_member_text(json_object_get(b, "metadata"), "namespace");
+
+    return str_eq(json_member_text(a, "kind"), json_member_text(b, "kind")) &&
+           str_eq(repository_meta_text(a, "name"), repository_meta_text(b, "name")) &&
+           (*x == '\0' || *y == '\0' || str_eq(x, y));
+}
