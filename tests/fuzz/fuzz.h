@@ -9,5 +9,6 @@
 __attribute__((visibility("default"))) int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t len);
 
 /* Optional. Changes the input in place, and returns its new length. */
-__attribute__((visibility("default"))) size_t
-LLVMFuzzerCustomMutator(uint8_t *bytes, size_t len, size_t max_len, unsigned seed);
+__attribute__((visibility("default"))) size_t LLVMFuzzerCustomMutator(uint8_t *bytes, size_t len,
+                                                                      size_t max_len,
+                                                                      unsigned seed);

@@ -60,7 +60,7 @@ static char *next_word(char **rest)
 {
     char *w = strtok_r(NULL, " ", rest);
 
-    return w != NULL ? w : (char *)(uintptr_t) "";
+    return w != NULL ? w : (char *)(uintptr_t)"";
 }
 
 static uint32_t next_number(char **rest)

@@ -5,8 +5,8 @@
 #include "base/macro.h"
 #include "base/mono.h"
 
-#define MS(n) ((int64_t)(n)*NS_PER_MS)
-#define SECONDS(n) ((int64_t)(n)*NS_PER_SEC)
+#define MS(n) ((int64_t)(n) * NS_PER_MS)
+#define SECONDS(n) ((int64_t)(n) * NS_PER_SEC)
 #define LONG_AGO (-SECONDS(1000000))
 
 struct alarm {

@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-import subprocess
+import shutil
 
 import pytest
 from tree import SPDX, check, write
 
 GOOD = SPDX + "int a(int b)\n{\n    return b;\n}\n"
-VERSION = subprocess.run(["clang-format", "--version"], capture_output=True, text=True, check=True).stdout
-needs_release = pytest.mark.skipif("version 14." not in VERSION, reason="the source is formatted by clang-format 14")
+needs_release = pytest.mark.skipif(not shutil.which("clang-format-22"), reason="clang-format-22 is not installed")
 
 
 @needs_release

@@ -71,9 +71,7 @@ static const struct field pool_fields[] = {
 static const struct table pool_table = ITEM_TABLE(pool_fields, old_pool);
 
 #define BFD_NUMBER(name_, member_)                                                                 \
-    {                                                                                              \
-        (name_), FIELD_OPT_INT, AT(old_profile, spec.member_), .max = UINT32_MAX                   \
-    }
+    {(name_), FIELD_OPT_INT, AT(old_profile, spec.member_), .max = UINT32_MAX}
 
 static const struct field profile_fields[] = {
     {"name", FIELD_STRING, AT(old_profile, name)},

@@ -18,8 +18,8 @@ static const char rebalance_help[] =
     "This applies to L2Advertisements annotated with `steellb.io/placement: steady`. Their IPs do not\n"
     "move automatically when a node joins or returns.\n"
     "\n"
-    "      --apply               Move the IPs one at a time.\n" HELP_FILES HELP_CLUSTER HELP_METALLB
-        HELP_OUTPUT "  -h, --help                Show the help.\n"
+    "      --apply               Move the IPs one at a time.\n" HELP_FILES HELP_CLUSTER
+        HELP_METALLB HELP_OUTPUT "  -h, --help                Show the help.\n"
     "\n"
     "Exit status:\n"
     "    0  The moves were shown or completed.\n"

@@ -171,9 +171,9 @@ static void add_free(struct text *spans, struct ip first, struct ip last)
 static const struct mark *add_marked(struct text *spans, const struct mark *at,
                                      const struct mark *end)
 {
-    static const char *const uses[] = {
-        [USE_USED] = "used", [USE_REQUESTED] = "requested", [USE_RESERVED] = "reserved",
-        [USE_KEPT] = "kept", [USE_NODE] = "node",           [USE_AVOIDED] = "avoided"};
+    static const char *const uses[] = {[USE_USED] = "used",         [USE_REQUESTED] = "requested",
+                                       [USE_RESERVED] = "reserved", [USE_KEPT] = "kept",
+                                       [USE_NODE] = "node",         [USE_AVOIDED] = "avoided"};
     json_t *services = json_array();
     const struct mark *m = at;
 

@@ -30,18 +30,9 @@ struct log_field {
     int64_t i;
 };
 
-#define F_S(name_, value_)                                                                         \
-    {                                                                                              \
-        .kind = LOG_FIELD_STRING, .name = (name_), .s = (value_)                                   \
-    }
-#define F_U(name_, value_)                                                                         \
-    {                                                                                              \
-        .kind = LOG_FIELD_UINT, .name = (name_), .u = (value_)                                     \
-    }
-#define F_I(name_, value_)                                                                         \
-    {                                                                                              \
-        .kind = LOG_FIELD_INT, .name = (name_), .i = (value_)                                      \
-    }
+#define F_S(name_, value_) {.kind = LOG_FIELD_STRING, .name = (name_), .s = (value_)}
+#define F_U(name_, value_) {.kind = LOG_FIELD_UINT, .name = (name_), .u = (value_)}
+#define F_I(name_, value_) {.kind = LOG_FIELD_INT, .name = (name_), .i = (value_)}
 
 #define log_error(...) LOG_AT(LOG_ERROR, __VA_ARGS__)
 #define log_warn(...) LOG_AT(LOG_WARN, __VA_ARGS__)

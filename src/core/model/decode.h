@@ -156,14 +156,9 @@ struct table {
 #define AT(type_, member_) .offset = offsetof(struct type_, member_)
 #define LIST_AT(type_, items_, count_)                                                             \
     .offset = offsetof(struct type_, items_), .count_offset = offsetof(struct type_, count_)
-#define TABLE(fields_)                                                                             \
-    {                                                                                              \
-        .fields = (fields_), .count = ARRAY_SIZE(fields_)                                          \
-    }
+#define TABLE(fields_) {.fields = (fields_), .count = ARRAY_SIZE(fields_)}
 #define ITEM_TABLE(fields_, type_)                                                                 \
-    {                                                                                              \
-        .fields = (fields_), .count = ARRAY_SIZE(fields_), .item_size = sizeof(struct type_)       \
-    }
+    {.fields = (fields_), .count = ARRAY_SIZE(fields_), .item_size = sizeof(struct type_)}
 
 /* Fills the zeroed struct at `base`. `mapping` may be NULL: all fields take their defaults. If it
  * is not a mapping, they do too, reader_expect_mapping reports a fault, and the result is false. */

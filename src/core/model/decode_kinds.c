@@ -554,10 +554,7 @@ static const struct field selector_fields[] = {
 static const struct table selector_table = ITEM_TABLE(selector_fields, selector);
 
 #define SELECTORS(name_, member_)                                                                  \
-    {                                                                                              \
-        (name_), FIELD_LIST, LIST_AT(object, member_.items, member_.count),                        \
-            .table = &selector_table                                                               \
-    }
+    {(name_), FIELD_LIST, LIST_AT(object, member_.items, member_.count), .table = &selector_table}
 
 /* config/ checks addresses and selectors. */
 static const struct field allocation_fields[] = {

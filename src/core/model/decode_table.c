@@ -136,10 +136,7 @@ const char *pack_key(const struct pack *p)
 
 /* Strings of every EndpointSlice, the most frequent objects of a cluster: constants replace the
  * copies. */
-#define COMMON(s_)                                                                                 \
-    {                                                                                              \
-        s_, sizeof(s_)                                                                             \
-    }
+#define COMMON(s_) {s_, sizeof(s_)}
 static const struct {
     const char *s;
     size_t size;

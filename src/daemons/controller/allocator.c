@@ -218,7 +218,7 @@ static void tell_before(struct allocator *a, const struct object *old, const str
 {
     const struct ipam_service *s = map_del(&a->pass.untold, &old, sizeof(old));
 
-    if (s != NULL && new != NULL && str_eq(old->meta.uid, new->meta.uid))
+    if (s != NULL && new != NULL &&str_eq(old->meta.uid, new->meta.uid))
         conclude(a, s->service, &s->verdict, false);
 }
 

@@ -79,7 +79,7 @@ static bool all_joined(const struct discovery *d)
 
 static void settle(struct discovery *d)
 {
-    void (*settled)(struct speaker * sp) = TAKE(d->settled);
+    void (*settled)(struct speaker *sp) = TAKE(d->settled);
 
     timer_stop(&d->settle_timer);
     if (settled != NULL)

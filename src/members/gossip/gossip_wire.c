@@ -37,10 +37,7 @@ struct body {
     size_t count;
 };
 
-#define BODY(table)                                                                                \
-    {                                                                                              \
-        (table), ARRAY_SIZE(table)                                                                 \
-    }
+#define BODY(table) {(table), ARRAY_SIZE(table)}
 
 static const struct field ping_fields[] = {
     {"Node", FIELD_NAME, false, offsetof(struct gossip_ping, node)},

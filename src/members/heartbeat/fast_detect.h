@@ -21,10 +21,7 @@ enum { FAST_AUTO_COUNT = 3 };
 /* The timeout without connection forwarding, where a needless failover breaks connections. It is
  * longer than a VM snapshot, and shorter than the time that gossip needs. */
 #define FAST_AUTO_CAUTIOUS_NS (3 * NS_PER_SEC)
-#define FAST_DETECT_AUTO                                                                           \
-    {                                                                                              \
-        FAST_AUTO_INTERVAL_NS, FAST_AUTO_COUNT, true                                               \
-    }
+#define FAST_DETECT_AUTO {FAST_AUTO_INTERVAL_NS, FAST_AUTO_COUNT, true}
 
 /* An interval and a count were given. */
 static inline bool fast_detect_is_fixed(const struct fast_detect *f)

@@ -140,7 +140,7 @@ static enum host_effect check_forwarding(struct text *t, const struct facts *f)
 enum host_effect host_check(const struct host_needs *needs, const struct host_view *view,
                             const struct host_kernel *kernel, host_fault_fn fn, void *arg)
 {
-    static enum host_effect (*const checks[])(struct text * t, const struct facts *f) = {
+    static enum host_effect (*const checks[])(struct text *t, const struct facts *f) = {
         check_name, check_interfaces, check_address, check_rules, check_forwarding};
     const struct facts f = {needs, view,
                             needs->address.family == IP_V4 ? &kernel->v4 : &kernel->v6};

@@ -379,7 +379,7 @@ static int bpf_prog_new(enum filter_kind kind, int map_fd)
     attr.prog_type = BPF_PROG_TYPE_SOCKET_FILTER;
     attr.insns = (uintptr_t)insns;
     attr.insn_cnt = (uint32_t)count;
-    attr.license = (uintptr_t) "Apache-2.0";
+    attr.license = (uintptr_t)"Apache-2.0";
     return bpf_call(BPF_PROG_LOAD, &attr);
 }
 

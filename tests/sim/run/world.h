@@ -9,7 +9,7 @@ enum { HOSTS_MAX = 4, SERVICES_MAX = 8, POOL_MAX = 16 };
 /* An IP is a number: the first pool, then the IPs that Services request, then the second pool. */
 enum { FIRST_REQUESTED = POOL_MAX, FIRST_OF_SECOND = 32, IPS = 64, NO_IP = -1 };
 
-#define MS(n) ((int64_t)(n)*NS_PER_MS)
+#define MS(n) ((int64_t)(n) * NS_PER_MS)
 
 /* One version of the file of a Service. */
 struct file {

@@ -11,10 +11,7 @@
 
 #include <cmocka.h>
 
-#define EXTENDED(a, b)                                                                             \
-    {                                                                                              \
-        BGP_COMMUNITY_EXTENDED, a, b, 0                                                            \
-    }
+#define EXTENDED(a, b) {BGP_COMMUNITY_EXTENDED, a, b, 0}
 
 /* In ascending order. */
 static const struct {

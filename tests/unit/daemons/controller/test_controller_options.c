@@ -83,7 +83,7 @@ static const struct {
 
 static int parse(struct controller_options *ret, const char *const *args, int *ret_exit)
 {
-    char *argv[ARGS_MAX + 2] = {(char *)(uintptr_t) "controller"};
+    char *argv[ARGS_MAX + 2] = {(char *)(uintptr_t)"controller"};
     int argc = 1;
 
     for (size_t i = 0; i < ARGS_MAX && args[i] != NULL; i++)

@@ -628,7 +628,7 @@ static void run(void **state)
     w = (struct world){
         .has_relay = true,
         .iris2 = {.name = name, .addr = {ip_v4(0xcb007102), 7000}, .is_watched = true}};
-    scene = *(void (**)(void)) * state;
+    scene = *(void (**)(void))*state;
     (void)map_put_str(&w.peers.peers, name, &w.iris2);
     ip_list_add(&w.forwarded, SERVICE);
     fake_interface_put("eth0", 2, "192.0.2.1/24");

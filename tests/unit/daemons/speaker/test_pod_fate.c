@@ -12,10 +12,7 @@
 
 static const char *pod[] = {"198.51.100.1"}, *other[] = {"198.51.100.2"};
 
-#define AT(ips, name, ...)                                                                         \
-    {                                                                                              \
-        .addresses = {ips, 1}, .node = name, __VA_ARGS__                                           \
-    }
+#define AT(ips, name, ...) {.addresses = {ips, 1}, .node = name, __VA_ARGS__}
 #define SERVING(ips, name) AT(ips, name, .conditions.ready = TRI_TRUE)
 #define UNREADY(ips, name) AT(ips, name, .conditions.ready = TRI_FALSE)
 #define ENDING(ips, name)                                                                          \

@@ -129,7 +129,7 @@ static const struct reply {
     unsigned status;
     const char *body;
     bool may_shut_down;
-} * reply;
+} *reply;
 
 static void concludes_from_the_reply(void)
 {
@@ -157,7 +157,7 @@ static void only_a_deleted_pod_shows_that_the_node_stays(void **state)
 
 static const struct node_state {
     const char *meta, *rest;
-} * node_state;
+} *node_state;
 
 static void is_out_of_service(void)
 {

@@ -25,15 +25,9 @@ struct look {
     const char *label, *annotation, *status; /* label NULL: there is no Node */
 };
 
-#define PLAIN                                                                                      \
-    {                                                                                              \
-        "\"a\":\"1\"", "", "{" ADDRESS("192.0.2.1") "}"                                            \
-    }
+#define PLAIN {"\"a\":\"1\"", "", "{" ADDRESS("192.0.2.1") "}"}
 #define OFFLINE                                                                                    \
-    {                                                                                              \
-        "\"a\":\"1\"", "",                                                                         \
-            "{" ADDRESS("192.0.2.1") "," CONDITION("NetworkUnavailable", "True") "}"               \
-    }
+    {"\"a\":\"1\"", "", "{" ADDRESS("192.0.2.1") "," CONDITION("NetworkUnavailable", "True") "}"}
 
 /* The advertisement is for nodes with a=1. */
 static const struct {

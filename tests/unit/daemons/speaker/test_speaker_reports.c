@@ -401,7 +401,7 @@ int main(void)
 {
 #define LIFE(test, before)                                                                         \
     {                                                                                              \
-#        test, live, set_up, tear_down, &(struct life)                                             \
+        #test, live, set_up, tear_down, &(struct life)                                             \
         {                                                                                          \
             before, test                                                                           \
         }                                                                                          \

@@ -30,10 +30,7 @@
 #include <unistd.h>
 
 enum { NODE_INDEX = 10, WIRE_INDEX = 11, POD_PORT = 8080, SEEN_MAX = 16, PACKET_MAX = 128 };
-#define NODE_MAC                                                                                   \
-    {                                                                                              \
-        2, 0, 0, 0, 0, 1                                                                           \
-    }
+#define NODE_MAC {2, 0, 0, 0, 0, 1}
 
 struct ends {
     struct flow_end from, to;

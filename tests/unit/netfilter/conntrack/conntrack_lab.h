@@ -45,7 +45,7 @@ extern struct conntrack_lab lab;
 #define TEST(name)                                                                                 \
     {#name "_v4", name, NULL, NULL, NULL},                                                         \
     {                                                                                              \
-#        name "_v6", name, NULL, NULL, &lab                                                        \
+        #name "_v6", name, NULL, NULL, &lab                                                        \
     }
 void lab_begin(void **state);
 void lab_flush(void); /* conntrack */

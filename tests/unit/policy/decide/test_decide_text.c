@@ -25,16 +25,8 @@ struct chain_row {
     const char *want[4]; /* the message contains each; NULL first: no message */
 };
 
-#define ANY_NODES                                                                                  \
-    {                                                                                              \
-        {                                                                                          \
-            0                                                                                      \
-        }                                                                                          \
-    }
-#define WEB(endpoints_)                                                                            \
-    {                                                                                              \
-        .labels = "app=web", .endpoints = endpoints_                                               \
-    }
+#define ANY_NODES {{0}}
+#define WEB(endpoints_) {.labels = "app=web", .endpoints = endpoints_}
 
 static const struct chain_row chains[] = {
     {"announced by Layer 2", "all", "", "", ANY_NODES, WEB("a/r"), {NULL}},

@@ -90,22 +90,11 @@ struct election_row {
     const char *c1, *c2;
 };
 
-#define LOCAL(endpoints_)                                                                          \
-    {                                                                                              \
-        .policy = "Local", .endpoints = endpoints_                                                 \
-    }
-#define CLUSTER(endpoints_)                                                                        \
-    {                                                                                              \
-        .endpoints = endpoints_                                                                    \
-    }
-#define LOCAL_2(endpoints_)                                                                        \
-    {                                                                                              \
-        .policy = "Local", .addrs = "10.20.30.2", .endpoints = endpoints_                          \
-    }
+#define LOCAL(endpoints_) {.policy = "Local", .endpoints = endpoints_}
+#define CLUSTER(endpoints_) {.endpoints = endpoints_}
+#define LOCAL_2(endpoints_) {.policy = "Local", .addrs = "10.20.30.2", .endpoints = endpoints_}
 #define NGINX(annotations_)                                                                        \
-    {                                                                                              \
-        .labels = "app=nginx", .annotations = annotations_, .endpoints = "iris1/r"                 \
-    }
+    {.labels = "app=nginx", .annotations = annotations_, .endpoints = "iris1/r"}
 
 static const struct election_row elections[] = {
     /* nodes with endpoint, and the Local policy */

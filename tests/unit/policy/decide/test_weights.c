@@ -27,14 +27,8 @@ struct row {
     const char *want;
 };
 
-#define LOCAL(endpoints_)                                                                          \
-    {                                                                                              \
-        .policy = "Local", .endpoints = endpoints_                                                 \
-    }
-#define CLUSTER(endpoints_)                                                                        \
-    {                                                                                              \
-        .endpoints = endpoints_                                                                    \
-    }
+#define LOCAL(endpoints_) {.policy = "Local", .endpoints = endpoints_}
+#define CLUSTER(endpoints_) {.endpoints = endpoints_}
 
 static const struct row rows[] = {
     {"without annotations", false, "", {LOCAL("A/r A/r B/r")}, "A B"},

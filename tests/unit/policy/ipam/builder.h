@@ -28,9 +28,7 @@ struct pool_row {
 struct snapshot *build_snapshot(const struct pool_row *rows, size_t count);
 
 #define POOL(name_, addresses_, ...)                                                               \
-    {                                                                                              \
-        .name = (name_), .addresses = (addresses_)__VA_OPT__(, ) __VA_ARGS__                       \
-    }
+    {.name = (name_), .addresses = (addresses_)__VA_OPT__(, ) __VA_ARGS__}
 
 #define POOLS(...)                                                                                 \
     build_snapshot((const struct pool_row[]){__VA_ARGS__},                                         \

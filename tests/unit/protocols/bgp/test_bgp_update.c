@@ -15,18 +15,9 @@
 
 #include <cmocka.h>
 
-#define HOP4                                                                                       \
-    {                                                                                              \
-        .len = 4, .bytes = { 192, 0, 2, 1 }                                                        \
-    }
-#define HOP_GLOBAL                                                                                 \
-    {                                                                                              \
-        .len = 16, .bytes = { 0x20, 0x01, 0x0d, 0xb8, [15] = 1 }                                   \
-    }
-#define HOP_BOTH                                                                                   \
-    {                                                                                              \
-        .len = 32, .bytes = { 0x20, 0x01, 0x0d, 0xb8, [15] = 1, 0xfe, 0x80, [31] = 2 }             \
-    }
+#define HOP4 {.len = 4, .bytes = {192, 0, 2, 1}}
+#define HOP_GLOBAL {.len = 16, .bytes = {0x20, 0x01, 0x0d, 0xb8, [15] = 1}}
+#define HOP_BOTH {.len = 32, .bytes = {0x20, 0x01, 0x0d, 0xb8, [15] = 1, 0xfe, 0x80, [31] = 2}}
 
 static const struct bgp_path ebgp = {
     .as4 = true, .local_as = 65001, .next_hop = {HOP4, HOP_GLOBAL}};

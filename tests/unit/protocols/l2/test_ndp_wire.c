@@ -177,7 +177,7 @@ static void sums_odd_lengths(void **state)
 
     (void)state;
     assert_int_equal(a, b + 1); /* the pseudo-header holds the length */
-    assert_int_equal(a, (uint16_t) ~(0x1234 + 0x5600 + 3 + 58));
+    assert_int_equal(a, (uint16_t)~(0x1234 + 0x5600 + 3 + 58));
 }
 
 /* The advertisement that a new owner sends. */

@@ -213,14 +213,8 @@ static void test_profiles(void **state)
 #define ELEVEN "pool eleven {'addresses':['172.16.1.11/32']}\n"
 #define OF(pool) "'ipAddressPools':['" pool "']"
 #define TAGS(tags) ",'communities':[" tags "]"
-#define SERVICE(ip)                                                                                \
-    {                                                                                              \
-        "LoadBalancer", "Cluster", ip, "iris/r", NULL                                              \
-    }
-#define LABELLED(ip, labels)                                                                       \
-    {                                                                                              \
-        "LoadBalancer", "Cluster", ip, "iris/r", labels                                            \
-    }
+#define SERVICE(ip) {"LoadBalancer", "Cluster", ip, "iris/r", NULL}
+#define LABELLED(ip, labels) {"LoadBalancer", "Cluster", ip, "iris/r", labels}
 #define FOR(labels) ",'serviceSelectors':[{'matchLabels':{" labels "}}]"
 #define P_TEN "172.16.1.10/32"
 #define P_ELEVEN "172.16.1.11/32"

@@ -47,18 +47,9 @@ static void expect_sessions(struct stage *s, const char *step, const char *want)
     "bgp adv1 {'localPref':100,'communities':['0:1234','0:2345'],'peers':['peer1']," HERE "}\n"
 #define SHORT(nodes) "bgp adv2 {'localPref':1000,'aggregationLength':24," nodes "}\n"
 
-#define CLUSTER(endpoints)                                                                         \
-    {                                                                                              \
-        "LoadBalancer", "Cluster", "10.20.30.1", endpoints, NULL                                   \
-    }
-#define LOCAL(endpoints)                                                                           \
-    {                                                                                              \
-        "LoadBalancer", "Local", "10.20.30.1", endpoints, NULL                                     \
-    }
-#define SECOND(ip)                                                                                 \
-    {                                                                                              \
-        "LoadBalancer", "Cluster", ip, "iris/r", NULL                                              \
-    }
+#define CLUSTER(endpoints) {"LoadBalancer", "Cluster", "10.20.30.1", endpoints, NULL}
+#define LOCAL(endpoints) {"LoadBalancer", "Local", "10.20.30.1", endpoints, NULL}
+#define SECOND(ip) {"LoadBalancer", "Cluster", ip, "iris/r", NULL}
 #define ONE "peer1@1.2.3.4"
 #define BOTH "peer1@1.2.3.4 peer2@1.2.3.5"
 
@@ -188,10 +179,7 @@ static void test_node_selectors(void **state)
     "pool pool2 {'addresses':['10.20.40.0/24']}\nbgp adv2 {'ipAddressPools':['pool2']}\n"
 #define ADV_1 "bgp adv1 {'ipAddressPools':['pool1']}\n"
 #define ADV_1_P1 "bgp adv1 {'ipAddressPools':['pool1'],'peers':['peer1']}\n"
-#define SERVICE(ip)                                                                                \
-    {                                                                                              \
-        "LoadBalancer", "Cluster", ip, "pandora/r", NULL                                           \
-    }
+#define SERVICE(ip) {"LoadBalancer", "Cluster", ip, "pandora/r", NULL}
 
 static const struct {
     const char *name, *config; /* NULL: unchanged */
