@@ -3,6 +3,7 @@
  * Takes the place of the C library's allocator, except in builds with sanitizers. A history is
  * short and has one thread, so blocks are never merged or returned, and lie in huge pages.
  */
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -94,7 +95,7 @@ EXPORTED void *malloc(size_t size)
 
 EXPORTED void *calloc(size_t count, size_t size)
 {
-    return __builtin_mul_overflow(count, size, &size) ? NULL : allocate(size, true);
+    return ckd_mul(&size, count, size) ? NULL : allocate(size, true);
 }
 
 /* OpenSSL calls it since 3.4. `align` is a power of two, at most the size of a page. */

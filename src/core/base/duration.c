@@ -4,6 +4,7 @@
 #include "base/mono.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -74,8 +75,7 @@ static bool parse_part(uint64_t *total, const char **text)
     bool digits;
 
     for (; is_digit(**text); (*text)++) {
-        if (__builtin_mul_overflow(whole, 10u, &whole) ||
-            __builtin_add_overflow(whole, (unsigned)(**text - '0'), &whole))
+        if (ckd_mul(&whole, whole, 10u) || ckd_add(&whole, whole, (unsigned)(**text - '0')))
             return false;
     }
     digits = *text != start;
@@ -85,11 +85,10 @@ static bool parse_part(uint64_t *total, const char **text)
         digits = digits || *text != start;
     }
     unit = digits ? unit_at(text) : 0;
-    if (unit == 0 || __builtin_mul_overflow(whole, (uint64_t)unit, &part) || part > DURATION_LIMIT)
+    if (unit == 0 || ckd_mul(&part, whole, (uint64_t)unit) || part > DURATION_LIMIT)
         return false; /* the fraction is less than one unit, so it fits into 64 bits below */
     part += (uint64_t)((double)fraction * ((double)unit / scale));
-    return part <= DURATION_LIMIT && !__builtin_add_overflow(*total, part, total) &&
-           *total <= DURATION_LIMIT;
+    return part <= DURATION_LIMIT && !ckd_add(total, *total, part) && *total <= DURATION_LIMIT;
 }
 
 bool duration_parse(int64_t *ret_ns, const char *text)
@@ -245,8 +244,7 @@ bool timestamp_parse(int64_t *ret_ns, const char *text)
         day > days_of_month(year, month) || hour > 23 || minute > 59 || second > 60)
         return false;
     seconds = days_from_civil(year, month, day) * 86400 + hour * 3600 + minute * 60 + second - zone;
-    if (__builtin_mul_overflow(seconds, NS_PER_SEC, &ns) ||
-        __builtin_add_overflow(ns, fraction, &ns))
+    if (ckd_mul(&ns, seconds, NS_PER_SEC) || ckd_add(&ns, ns, fraction))
         return false;
     *ret_ns = ns;
     return true;

@@ -5,6 +5,7 @@
 #include "base/sanitizer.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -180,8 +181,7 @@ bool parse_uint(uint64_t *ret, const char *s, uint64_t min, uint64_t max)
     uint64_t n = 0;
 
     do {
-        if (*s < '0' || *s > '9' || __builtin_mul_overflow(n, 10, &n) ||
-            __builtin_add_overflow(n, *s - '0', &n))
+        if (*s < '0' || *s > '9' || ckd_mul(&n, n, 10) || ckd_add(&n, n, *s - '0'))
             return false;
     } while (*++s != '\0');
     if (n < min || n > max)

@@ -8,6 +8,7 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,7 +25,7 @@ static size_t pack_size(size_t count, size_t size)
 {
     size_t align = sizeof(void *), bytes;
 
-    if (__builtin_mul_overflow(count, size, &bytes) || bytes > SIZE_MAX - align - SANITIZER_GAP)
+    if (ckd_mul(&bytes, count, size) || bytes > SIZE_MAX - align - SANITIZER_GAP)
         abort(); /* impossible for an array in memory */
     return (bytes + align - 1) / align * align + SANITIZER_GAP;
 }

@@ -5,6 +5,7 @@
 #include "model/selector.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 
 /* --- pools that an advertisement reaches --- */
 
@@ -128,7 +129,7 @@ static int64_t add_saturated(int64_t a, int64_t b)
 {
     int64_t sum;
 
-    if (!__builtin_add_overflow(a, b, &sum))
+    if (!ckd_add(&sum, a, b))
         return sum;
     return a < 0 ? INT64_MIN : INT64_MAX;
 }

@@ -5,6 +5,7 @@
 #include "config/config_int.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <string.h>
 
 /* --- BFD profiles --- */
@@ -193,7 +194,7 @@ static void add_timers(struct subject *s, struct peer *p)
     if (!keepalive.set)
         keepalive = (struct opt_duration){.set = true, .ns = hold.ns / 3};
     if (!hold.set) {
-        if (__builtin_mul_overflow(keepalive.ns, INT64_C(3), &thrice))
+        if (ckd_mul(&thrice, keepalive.ns, INT64_C(3)))
             thrice = keepalive.ns < 0 ? INT64_MIN : INT64_MAX;
         hold = (struct opt_duration){.set = true, .ns = thrice};
     }
