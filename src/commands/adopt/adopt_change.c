@@ -80,11 +80,9 @@ static json_t *patch_settle(const struct adopt_change *c, const json_t *workload
 
 /* Gives up the ownership of the changed fields. Otherwise server-side apply, as by Helm 4, would
  * report a conflict when it next changes one of them, such as the image. */
-static json_t *patch_disown(const struct adopt_change *c, const json_t *workload,
-                            enum adopt_role role, struct err *err)
+static json_t *patch_disown(const struct adopt_change *, const json_t *workload, enum adopt_role,
+                            struct err *err)
 {
-    (void)c;
-    (void)role;
     (void)err; /* cannot fail */
     return workload_disown(workload);
 }
@@ -367,12 +365,11 @@ static int64_t number_at(const json_t *object, const char *part, const char *nam
 
 /* True when the DaemonSet controller has processed the last change. Only then is it known which
  * Pods are outdated. */
-static int is_observed(const struct adopt_change *c, void *arg, struct err *err)
+static int is_observed(const struct adopt_change *c, void *, struct err *err)
 {
     json_t *d = NULL;
     int r = adopt_read_workload(&d, c->api, c->namespace, ADOPT_SPEAKER, err);
 
-    (void)arg;
     if (r < 0)
         return r;
     r = workload_is_observed(d);
@@ -607,13 +604,12 @@ NODISCARD static int replace_next(const struct adopt_change *c, bool *are_checke
 
 /* --- the controller --- */
 
-static int is_rolled_out(const struct adopt_change *c, void *arg, struct err *err)
+static int is_rolled_out(const struct adopt_change *c, void *, struct err *err)
 {
     json_t *d = NULL;
     int r = adopt_read_workload(&d, c->api, c->namespace, ADOPT_CONTROLLER, err);
     int64_t wanted = number_at(d, "spec", "replicas");
 
-    (void)arg;
     if (r < 0)
         return r;
     r = workload_is_observed(d) && number_at(d, "status", "updatedReplicas") == wanted &&

@@ -370,12 +370,11 @@ int adopt_frr_k8s_place(const struct adopt_change *c, const struct adopt_pods *s
 /* Pods that were started while other nodes were avoided have the label of that revision, and a
  * rolling update would restart them without regard to their sessions. They do not differ from the
  * present revision, since the DaemonSet controller replaces the node affinity of each Pod. */
-static int is_relabelled(const struct adopt_change *c, void *arg, struct err *err)
+static int is_relabelled(const struct adopt_change *c, void *, struct err *err)
 {
     CLEANUP(adopt_pods_done) struct adopt_pods pods = {0};
     int r = adopt_frr_k8s_pods(&pods, c, err);
 
-    (void)arg;
     for (size_t i = 0; r == 0 && i < pods.count; i++) {
         CLEANUP(xfreep)
         char *path = kube_path(OBJ_POD, meta_of(c->frr_k8s, "namespace"), pods.items[i].name, NULL);

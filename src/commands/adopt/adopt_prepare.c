@@ -397,13 +397,12 @@ static bool is_ours(const json_t *object)
     return true;
 }
 
-NODISCARD static int remove_object(const struct wanted *w, const json_t *object, const char *path,
+NODISCARD static int remove_object(const struct wanted *w, const json_t *, const char *path,
                                    struct err *err)
 {
     json_t *found = NULL;
     int r = sync_api_get(w->c->api, path, &found, err);
 
-    (void)object;
     if (r == 0 && is_ours(found))
         r = sync_api_delete(w->c->api, path,
                             json_member_text(json_object_get(found, "metadata"), "uid"), err);

@@ -363,13 +363,12 @@ int adopt_sessions_read_down(json_t **ret, const struct adopt_change *c, const j
 }
 
 json_t *adopt_sessions_patch_down(const struct adopt_change *c, const json_t *daemon_set,
-                                  enum adopt_role role, struct err *err)
+                                  enum adopt_role, struct err *err)
 {
     CLEANUP(expected_done) struct expected e = {0};
     CLEANUP(adopt_pods_done) struct adopt_pods speakers = {0};
     bool is_changed = false;
 
-    (void)role;
     if (expected_read(&e, c, daemon_set, err) < 0 ||
         adopt_pods_read(&speakers, c, daemon_set, err) < 0 || e.in.plan->cfg == NULL)
         return NULL;

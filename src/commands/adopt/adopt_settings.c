@@ -198,11 +198,10 @@ NODISCARD static int find_frr_k8s(struct adopt_plan *p, struct sync_api *api, bo
 }
 
 /* The native mode has no graceful restart, so each restart of its speaker has the same gap. */
-static void add_single_route(void *arg, const char *node, const char *text)
+static void add_single_route(void *arg, const char *, const char *text)
 {
     struct adopt_plan *p = arg;
 
-    (void)node;
     add_setting(p, p->has_frr, "%s", text);
 }
 

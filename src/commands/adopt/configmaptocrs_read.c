@@ -187,12 +187,10 @@ static void search_done(struct search *s)
     json_decref(s->other);
 }
 
-static int search_in(void *arg, json_t *doc, unsigned line, struct err *err)
+static int search_in(void *arg, json_t *doc, unsigned, struct err *)
 {
     struct search *s = arg;
 
-    (void)line;
-    (void)err;
     if (s->count++ == 0)
         s->first = json_incref(doc);
     if (!hint_is_old_config(doc))

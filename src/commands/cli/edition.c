@@ -7,8 +7,7 @@ const char *edition_note(void)
     return "";
 }
 
-int edition_check_speaker(const char *command)
+int edition_check_speaker(const char *)
 {
-    (void)command;
     return 0;
 }

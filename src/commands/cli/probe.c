@@ -132,9 +132,8 @@ static int ask(struct probing *p, struct prober *prober, const struct interfaces
     return 0;
 }
 
-static void ignore(void *arg)
+static void ignore(void *)
 {
-    (void)arg;
 }
 
 static int probe_all(struct probing *p, struct err *err)

@@ -825,19 +825,17 @@ static int show_answer(const struct status_options *o, const struct answer_form 
     return 0;
 }
 
-static void put_line(void *arg, char *line)
+static void put_line(void *, char *line)
 {
-    (void)arg;
     puts(line);
 }
 
 /* Prints a route; ignores the lines with brackets. */
-static void put_route(void *arg, char *line)
+static void put_route(void *, char *line)
 {
     CLEANUP(text_done) struct text out = {0};
     json_t *route = json_loads(line, JSON_DISABLE_EOF_CHECK, NULL); /* a comma may follow */
 
-    (void)arg;
     if (json_is_object(route)) {
         status_bgp_route(&out, route);
         text_add(&out, "\n");

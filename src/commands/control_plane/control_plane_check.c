@@ -75,11 +75,10 @@ static const struct control_plane_node *find_node(const struct control_plane *c,
 
 /* --- the checks --- */
 
-static void print_fault(void *arg, enum host_effect effect, const char *text)
+static void print_fault(void *arg, enum host_effect, const char *text)
 {
     struct text *printed = arg;
 
-    (void)effect;
     if (strstr(text_str(printed), text) != NULL)
         return; /* for the other address, too */
     text_add(printed, text);

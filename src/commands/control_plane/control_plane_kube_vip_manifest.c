@@ -95,14 +95,12 @@ static void search_value(struct search *s, json_t *value)
     s->around = around;
 }
 
-static int on_document(void *arg, json_t *doc, unsigned line, struct err *err)
+static int on_document(void *arg, json_t *doc, unsigned, struct err *)
 {
     struct search *s = arg;
     const char *kind = json_member_text(doc, "kind");
     const char *name = json_member_text(json_object_get(doc, "metadata"), "name");
 
-    (void)line;
-    (void)err;
     json_array_append(s->kept, doc);
     if (change_lists("ConfigMap Secret", kind))
         json_object_set(s->objects, arena_printf(s->arena, "%s/%s", kind, name), doc);

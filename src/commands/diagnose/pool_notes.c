@@ -65,11 +65,10 @@ static bool selects(const struct pool *pool, size_t node)
     return false;
 }
 
-static bool is_excluded(const struct plan *p, const struct pool *pool, struct arena *a)
+static bool is_excluded(const struct plan *p, const struct pool *pool, struct arena *)
 {
     bool selects_any = false;
 
-    (void)a;
     for (size_t i = 0; i < p->cfg->nodes.count; i++) {
         if (!selects(pool, i))
             continue;

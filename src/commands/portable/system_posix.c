@@ -81,9 +81,8 @@ int system_pipe(int ends[2])
     return 0;
 }
 
-int system_process_watch(pid_t pid)
+int system_process_watch(pid_t)
 {
-    (void)pid;
     return -1;
 }
 
@@ -92,10 +91,8 @@ int system_folder_watch(void)
     return -1;
 }
 
-void system_folder_watch_add(int fd, const char *folder)
+void system_folder_watch_add(int, const char *)
 {
-    (void)fd;
-    (void)folder;
 }
 
 union socket_address {
@@ -140,12 +137,8 @@ bool system_route_interface(char ret[SYSTEM_INTERFACE_SIZE], int family, const v
 }
 
 /* The routing socket of macOS is not read. */
-bool system_route_gateway(void *ret, int family, const void *address, bool is_configured)
+bool system_route_gateway(void *, int, const void *, bool)
 {
-    (void)ret;
-    (void)family;
-    (void)address;
-    (void)is_configured;
     return false;
 }
 

@@ -40,20 +40,17 @@ void *system_pages_new(size_t len)
     return malloc(len);
 }
 
-void *system_pages_grow(void *pages, size_t len, size_t new_len)
+void *system_pages_grow(void *pages, size_t, size_t new_len)
 {
-    (void)len;
     return realloc(pages, new_len);
 }
 
-void system_pages_discard(void *pages, size_t len)
+void system_pages_discard(void *pages, size_t)
 {
     (void)pages; /* the memory of a module never shrinks */
-    (void)len;
 }
 
-void system_pages_free(void *pages, size_t len)
+void system_pages_free(void *pages, size_t)
 {
-    (void)len;
     free(pages);
 }

@@ -31,10 +31,8 @@ size_t edition_libraries(struct edition_library ret[EDITION_LIBRARIES_MAX])
 
 /* --- commands --- */
 
-static int needs_native(const char *command, int argc, char **argv)
+static int needs_native(const char *command, int, char **)
 {
-    (void)argc;
-    (void)argv;
     fprintf(stderr,
             "steellb %s: WebAssembly lacks this command; use the program for Linux or macOS\n",
             command);
@@ -81,9 +79,8 @@ int cli_completion(int argc, char **argv)
     return needs_native("completion", argc, argv);
 }
 
-int cli_complete(command_fn run, int argc, char **argv)
+int cli_complete(command_fn, int argc, char **argv)
 {
-    (void)run;
     return needs_native("completion", argc, argv);
 }
 
@@ -96,103 +93,68 @@ NODISCARD static int only_files(struct err *err)
         "WebAssembly reads only files (-f); for a cluster, use the program for Linux or macOS");
 }
 
-int input_read_cluster(struct input *ret, const struct cluster_access *access,
-                       const struct plan_options *options, struct err *err)
+int input_read_cluster(struct input *, const struct cluster_access *, const struct plan_options *,
+                       struct err *err)
 {
-    (void)ret;
-    (void)access;
-    (void)options;
     return only_files(err);
 }
 
-int input_live_read(void *arg, const json_t *doc, json_t **ret, struct err *err)
+int input_live_read(void *, const json_t *, json_t **, struct err *err)
 {
-    (void)arg;
-    (void)doc;
-    (void)ret;
     return only_files(err);
 }
 
-int input_live_read_pods(void *arg, const struct object *service, struct store *into,
-                         struct err *err)
+int input_live_read_pods(void *, const struct object *, struct store *, struct err *err)
 {
-    (void)arg;
-    (void)service;
-    (void)into;
     return only_files(err);
 }
 
-void input_live_done(struct input_live *live)
+void input_live_done(struct input_live *)
 {
-    (void)live;
 }
 
 /* --- speakers: not reached without a cluster or a control socket --- */
 
-int explain_sent(struct plan_steps *h, const struct decide_service *s, const char *control_socket,
-                 struct err *err)
+int explain_sent(struct plan_steps *, const struct decide_service *, const char *, struct err *err)
 {
-    (void)h;
-    (void)s;
-    (void)control_socket;
     return only_files(err);
 }
 
-json_t *explain_status(const char *control_socket)
+json_t *explain_status(const char *)
 {
-    (void)control_socket;
     return NULL;
 }
 
-int explain_find_run(struct cli_options *o, struct arena *a, struct err *err)
+int explain_find_run(struct cli_options *, struct arena *, struct err *)
 {
-    (void)o;
-    (void)a;
-    (void)err;
     return 0;
 }
 
-int explain_asked_here(struct plan_steps *h, const struct plan *plan, const char *control_socket,
-                       struct err *err)
+int explain_asked_here(struct plan_steps *, const struct plan *, const char *, struct err *err)
 {
-    (void)h;
-    (void)plan;
-    (void)control_socket;
     return only_files(err);
 }
 
-bool patience_pause(struct patience *p)
+bool patience_pause(struct patience *)
 {
-    (void)p;
     return false;
 }
 
-void explain_asked(struct plan_steps *h, const struct plan *plan, struct explain_exec *exec)
+void explain_asked(struct plan_steps *, const struct plan *, struct explain_exec *)
 {
-    (void)h;
-    (void)plan;
-    (void)exec;
 }
 
-json_t *status_history_here(const char *control_socket, const char *service, struct err *err)
+json_t *status_history_here(const char *, const char *, struct err *err)
 {
-    (void)control_socket;
-    (void)service;
     (void)only_files(err); /* the code is in `err` */
     return NULL;
 }
 
-json_t *status_history_ask(struct store *store, const struct cluster_access *access,
-                           const char *service)
+json_t *status_history_ask(struct store *, const struct cluster_access *, const char *)
 {
-    (void)store;
-    (void)access;
-    (void)service;
     return NULL;
 }
 
-void status_history_print(const json_t *changes, bool of_one)
+void status_history_print(const json_t *, bool)
 {
-    (void)changes;
-    (void)of_one;
 }

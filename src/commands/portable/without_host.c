@@ -13,15 +13,13 @@ const char *edition_note(void)
     return "run, controller, speaker, pin and probe need the program for Linux.\n";
 }
 
-bool control_plane_is_here(struct ip ip)
+bool control_plane_is_here(struct ip)
 {
-    (void)ip;
     return false;
 }
 
-int control_plane_check(const struct control_plane *c)
+int control_plane_check(const struct control_plane *)
 {
-    (void)c;
     fputs(
         "steellb control-plane: --check needs Linux; run it on each node, with the program for Linux\n",
         stderr);
@@ -29,12 +27,7 @@ int control_plane_check(const struct control_plane *c)
 }
 
 /* Not reached, since edition_check_speaker refuses first. */
-int speaker_socket_request(int *ret_fd, const char *path, const char *request, int seconds,
-                           struct err *err)
+int speaker_socket_request(int *, const char *, const char *, int, struct err *err)
 {
-    (void)ret_fd;
-    (void)path;
-    (void)request;
-    (void)seconds;
     return err_set(err, -ENOTSUP, "a speaker needs Linux");
 }

@@ -9,10 +9,8 @@
 
 #include <stdio.h>
 
-static int needs_linux(const char *command, int argc, char **argv)
+static int needs_linux(const char *command, int, char **)
 {
-    (void)argc;
-    (void)argv;
     fprintf(stderr,
             "steellb %s: this command needs Linux; run it on a node, with the program for Linux\n",
             command);

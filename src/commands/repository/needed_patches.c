@@ -32,10 +32,8 @@ static bool may_select(json_t *needed, const json_t *target, const json_t *body)
     return false;
 }
 
-static int stop_if_selected(void *needed, json_t *body, unsigned line, struct err *err)
+static int stop_if_selected(void *needed, json_t *body, unsigned, struct err *)
 {
-    (void)line;
-    (void)err;
     return may_select(needed, NULL, body) ? -1 : 0;
 }
 

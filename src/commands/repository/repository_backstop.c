@@ -188,9 +188,8 @@ static bool is_evaluated(const struct repository *r, const char *kind, const jso
     return object_kind_is_read(kind);
 }
 
-static void note_value(void *has_values, const struct unread_value *value)
+static void note_value(void *has_values, const struct unread_value *)
 {
-    (void)value;
     *(bool *)has_values = true;
 }
 

@@ -90,13 +90,11 @@ static bool refers_from_our_kinds(const json_t *reference)
     return false;
 }
 
-static int check_configuration(void *arg, json_t *doc, unsigned line, struct err *err)
+static int check_configuration(void *arg, json_t *doc, unsigned, struct err *)
 {
     const json_t *references = json_object_get(doc, "nameReference");
     bool *matters = arg;
 
-    (void)line;
-    (void)err;
     *matters |= references == NULL || json_object_size(doc) > 1;
     for (size_t i = 0; i < json_array_size(references); i++)
         *matters |= refers_from_our_kinds(json_array_get(references, i));

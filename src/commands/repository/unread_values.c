@@ -135,9 +135,8 @@ static void walk_lines(struct cursor at, const char *text)
 }
 
 /* `arg` is a JSON array, which gets the pair [document, line]. */
-static int collect_document(void *arg, json_t *doc, unsigned line, struct err *err)
+static int collect_document(void *arg, json_t *doc, unsigned line, struct err *)
 {
-    (void)err;
     if (json_is_string(doc)) /* any prose is a valid YAML string */
         return -1;
     return json_array_append_new(arg, json_pack("[O,I]", doc, (json_int_t)line));
@@ -370,11 +369,10 @@ bool unread_is_data(const json_t *doc)
     return json_object_get(doc, "kind") == NULL && json_object_get(doc, "metadata") == NULL;
 }
 
-static int walk_if_data(void *arg, json_t *doc, unsigned line, struct err *err)
+static int walk_if_data(void *arg, json_t *doc, unsigned line, struct err *)
 {
     struct cursor at = *(const struct cursor *)arg;
 
-    (void)err;
     at.value.line = line;
     if (unread_is_data(doc) || at.value.source->form == UNREAD_PLAIN_JSON)
         walk_json(at, "", doc);

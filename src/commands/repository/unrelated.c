@@ -185,12 +185,8 @@ bool text_has_password(const char *text, struct store *s, const char *namespace)
 
 /* --- templates --- */
 
-static int ignore(void *arg, json_t *doc, unsigned line, struct err *err)
+static int ignore(void *, json_t *, unsigned, struct err *)
 {
-    (void)arg;
-    (void)doc;
-    (void)line;
-    (void)err;
     return 0;
 }
 

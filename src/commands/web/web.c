@@ -85,10 +85,8 @@ NODISCARD static int open_source(struct web_source **ret, struct event_base *bas
 
 /* --- the command --- */
 
-static void on_signal(evutil_socket_t number, short what, void *base)
+static void on_signal(evutil_socket_t, short, void *base)
 {
-    (void)number;
-    (void)what;
     event_base_loopbreak(base);
 }
 
@@ -123,10 +121,8 @@ NODISCARD static int serve(struct event_base *base, const struct cli_options *o,
 }
 
 /* evhttp would print its own line for a port that is taken. */
-static void ignore_log(int severity, const char *message)
+static void ignore_log(int, const char *)
 {
-    (void)severity;
-    (void)message;
 }
 
 static int web(const struct cli_options *o)

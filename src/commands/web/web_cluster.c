@@ -62,15 +62,13 @@ static void note_change(void *arg)
         c->source.changed(c->source.arg);
 }
 
-static void on_change(void *arg, const struct kube_change *change)
+static void on_change(void *arg, const struct kube_change *)
 {
-    (void)change;
     note_change(arg);
 }
 
-static void on_completed(void *arg, enum object_kind kind)
+static void on_completed(void *arg, enum object_kind)
 {
-    (void)kind;
     note_change(arg);
 }
 

@@ -23,19 +23,16 @@ static void update(struct web_source *s)
     web_source_take(s, &in, &err);
 }
 
-static void complete(const struct web_source *s, struct plan_steps *h)
+static void complete(const struct web_source *, struct plan_steps *h)
 {
     const struct plan_step *last = &explain_step_of_files;
 
-    (void)s;
     if (h->announced && !h->is_brief)
         plan_step_add(h, last->link, last->mark, "%s", last->text);
 }
 
-static json_t *history(const struct web_source *s, const char *key)
+static json_t *history(const struct web_source *, const char *)
 {
-    (void)s;
-    (void)key;
     return json_null();
 }
 

@@ -32,11 +32,10 @@ static struct evhttp_request *take_page(struct web_stream *s, size_t i)
 }
 
 /* evhttp has detached the request by now, and leaves it to us. */
-static void on_closed(struct evhttp_connection *connection, void *arg)
+static void on_closed(struct evhttp_connection *, void *arg)
 {
     struct web_stream *s = arg;
 
-    (void)connection;
     for (size_t i = s->count; i-- > 0;) {
         if (evhttp_request_get_connection(s->pages[i]) == NULL)
             evhttp_send_reply_end(take_page(s, i));

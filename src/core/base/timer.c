@@ -2,12 +2,10 @@
 /* The results of libevent are ignored: for a timer, its functions fail only without memory. */
 #include "base/timer.h"
 
-static void on_event(evutil_socket_t fd, short what, void *arg)
+static void on_event(evutil_socket_t, short, void *arg)
 {
     const struct timer *t = arg;
 
-    (void)fd;
-    (void)what;
     t->fn(t->arg);
 }
 

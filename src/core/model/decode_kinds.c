@@ -160,11 +160,10 @@ static const struct field slice_doc[] = {
      .table = &slice_port_table},
 };
 
-static void finish_slice(struct reader *r, const struct value *doc, struct object *o)
+static void finish_slice(struct reader *, const struct value *doc, struct object *o)
 {
     const char *service = label_find(&o->meta.labels, LABEL_SERVICE_NAME);
 
-    (void)r;
     o->slice.service = service != NULL ? service : "";
     VALUE_EACH (value_get(doc, "endpoints"), e)
         o->slice.has_hints |= value_is(value_get(e, "hints"), VALUE_MAPPING);
@@ -663,10 +662,8 @@ static const struct table peer_table = TABLE(peer_fields);
 
 /* The conversion from v1beta1 leaves an absent port absent, so it also takes the default of
  * v1beta2. */
-static void finish_peer(struct reader *r, const struct value *doc, struct object *o)
+static void finish_peer(struct reader *, const struct value *, struct object *o)
 {
-    (void)r;
-    (void)doc;
     if (o->peer.port == 0)
         o->peer.port = BGP_PORT;
 }

@@ -339,11 +339,10 @@ static void on_synced(void *arg)
     ask_all(h);
 }
 
-static void on_completed(void *arg, enum object_kind kind)
+static void on_completed(void *arg, enum object_kind)
 {
     struct homes *h = arg;
 
-    (void)kind;
     on_rights(h);
     if (!h->is_synced && h->watch != NULL && kube_watch_is_synced(h->watch))
         on_synced(h);

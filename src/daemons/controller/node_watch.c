@@ -84,9 +84,8 @@ static void on_progress(void *arg)
     w->options.rights(w->options.arg);
 }
 
-static void on_completed(void *arg, enum object_kind kind)
+static void on_completed(void *arg, enum object_kind)
 {
-    (void)kind;
     on_progress(arg);
 }
 

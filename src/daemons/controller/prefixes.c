@@ -131,11 +131,10 @@ static void on_timer(void *arg)
 
 /* --- the watch --- */
 
-static void on_change(void *arg, const struct kube_change *c)
+static void on_change(void *arg, const struct kube_change *)
 {
     struct prefixes *p = arg;
 
-    (void)c;
     if (p->is_synced)
         timer_in(&p->timer, 0);
 }

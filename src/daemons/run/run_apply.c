@@ -98,13 +98,12 @@ static int find_key(const struct plan *p, const char *key)
     return plan_find(p, namespace, slash + 1);
 }
 
-void run_on_no_interface(void *arg, struct announced *announced, struct ip ip)
+void run_on_no_interface(void *, struct announced *announced, struct ip ip)
 {
     const struct run_service *s = (const void *)announced; /* its first member */
     const char *name = strchr(s->key, '/') + 1;
     CLEANUP(text_done) struct text namespace = {0};
 
-    (void)arg;
     text_add_n(&namespace, s->key, (size_t)(name - s->key) - 1);
     log_warn(
         "announceFailed: none of the interfaces that the advertisement names is here; the address "
@@ -139,12 +138,11 @@ const char *run_service_name(const struct announced *announced)
 }
 
 /* Reports no edit if only the membership changed: the new plan then has the same objects. */
-void run_on_edited(void *arg, const struct announced *announced, struct text *to)
+void run_on_edited(void *arg, const struct announced *, struct text *to)
 {
     const struct run *run = arg;
     const struct applying *a = run->applying;
 
-    (void)announced;
     if (a != NULL && a->old != NULL && a->old->store != NULL)
         text_add(to, "the folder");
 }
@@ -368,9 +366,8 @@ static void end_reading(struct applying *a)
 
 /* --- turns --- */
 
-static size_t one(const struct applying *a)
+static size_t one(const struct applying *)
 {
-    (void)a;
     return 1;
 }
 
@@ -400,15 +397,13 @@ static size_t replaced(const struct applying *a)
     return a->at + (announcer_is_settled(a->run->announcer) ? 0 : 1);
 }
 
-static void settle(struct applying *a, size_t i)
+static void settle(struct applying *a, size_t)
 {
-    (void)i;
     announcer_settle_one(a->run->announcer);
 }
 
-static void end_announcing(struct applying *a, size_t i)
+static void end_announcing(struct applying *a, size_t)
 {
-    (void)i;
     announcer_complete(a->run->announcer);
 }
 

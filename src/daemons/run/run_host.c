@@ -345,12 +345,10 @@ static void read_kernel(struct run_host *h, bool tries_rules)
 }
 
 /* Rules that the kernel has accepted once are not tried again. */
-static void on_poll(evutil_socket_t fd, short what, void *arg)
+static void on_poll(evutil_socket_t, short, void *arg)
 {
     struct run_host *h = arg;
 
-    (void)fd;
-    (void)what;
     h->reads_again = rules_channel_is_busy(h->channel);
     if (h->reads_again || run_is_ending(h->run))
         return;

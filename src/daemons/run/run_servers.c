@@ -27,11 +27,10 @@ struct run_servers {
     struct map all; /* by key: struct server */
 };
 
-static void on_probed(void *arg, enum probed_state state, const char *why)
+static void on_probed(void *arg, enum probed_state, const char *why)
 {
     struct server *server = arg;
 
-    (void)state;
     if (server->has_failed == (why != NULL))
         return;
     server->has_failed = why != NULL;

@@ -29,12 +29,11 @@ struct gone_pods {
     struct map pods; /* IP as text -> struct probed_pod, owned */
 };
 
-static void on_answer(void *arg, const char *ip, bool is_listening)
+static void on_answer(void *arg, const char *ip, bool)
 {
     const struct gone_pods *g = arg;
     struct probed_pod *p = map_find_str(&g->pods, ip);
 
-    (void)is_listening;
     if (p != NULL)
         p->unanswered = 0;
 }

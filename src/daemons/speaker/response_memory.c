@@ -89,18 +89,16 @@ static enum kube_edit edit(void *arg, json_t *object)
     return KUBE_EDIT_WRITE;
 }
 
-static enum kube_edit edit_result(void *arg, json_t *object)
+static enum kube_edit edit_result(void *, json_t *object)
 {
-    (void)arg;
     if (json_object_get(json_object_get(object, "status"), "result") != NULL)
         return KUBE_EDIT_NOTHING;
     json_object_set_new(object, "status", json_pack("{s:s}", "result", "Valid"));
     return KUBE_EDIT_WRITE;
 }
 
-static void on_result(void *arg, const struct kube_reply *reply)
+static void on_result(void *, const struct kube_reply *reply)
 {
-    (void)arg;
     (void)reply; /* the next sync tries again */
 }
 

@@ -23,12 +23,11 @@ struct roll_call {
     struct mono deadline;
 };
 
-static void strike_off(void *arg, const char *node, bool is_listening)
+static void strike_off(void *arg, const char *node, bool)
 {
     struct roll_call *r = arg;
     struct absentee *a = map_del_str(&r->absent, node);
 
-    (void)is_listening;
     if (a != NULL)
         free(a->name);
     free(a);

@@ -310,9 +310,8 @@ static int open_node(struct speaker *sp, struct err *err)
     return caps_drop(announcer_privileges(sp->announcer), NULL, err);
 }
 
-static const char *api_server_fault(void *arg)
+static const char *api_server_fault(void *)
 {
-    (void)arg;
     return "the speaker has not read its Pod from the API server yet";
 }
 
@@ -361,9 +360,8 @@ static int open_cluster(struct speaker *sp)
     return 0;
 }
 
-static void on_signal(evutil_socket_t signal_number, short what, void *arg)
+static void on_signal(evutil_socket_t signal_number, short, void *arg)
 {
-    (void)what;
     log_info("starting shutdown", F_S("op", "shutdown"), F_I("signal", signal_number));
     speaker_leave(arg, false);
 }

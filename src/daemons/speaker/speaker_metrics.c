@@ -62,13 +62,12 @@ static bool is_refused(const struct bgp_families *f, const struct announced *s)
     return false;
 }
 
-static void emit_unannounced(struct exposition *x, unsigned which, const void *owner)
+static void emit_unannounced(struct exposition *x, unsigned, const void *owner)
 {
     const struct speaker *sp = owner;
     bool reports = reports_services(sp);
     struct bgp_families families = {0};
 
-    (void)which;
     peering_each_peer(announcer_peering(sp->announcer), add_families, &families);
     MAP_EACH (&sp->services.by_key, e) {
         const struct speaker_service *s = e->value;
@@ -111,14 +110,13 @@ static bool is_among(const struct lost_speakers *lost, const struct node *n)
     return false;
 }
 
-static void emit_lost(struct exposition *x, unsigned which, const void *owner)
+static void emit_lost(struct exposition *x, unsigned, const void *owner)
 {
     const struct speaker *sp = owner;
     const struct membership *m = announcer_membership(sp->announcer);
     struct lost_speakers lost = {0};
     struct object_list nodes;
 
-    (void)which;
     if (m == NULL || !sp->passed)
         return;
     exposition_uint(x, 0, {"peer", sp->options->node}); /* lets the alert count the speakers */

@@ -106,15 +106,12 @@ struct admission_watch {
 };
 
 /* Nothing to do: the next question uses the store. */
-static void on_change(void *arg, const struct kube_change *change)
+static void on_change(void *, const struct kube_change *)
 {
-    (void)arg;
-    (void)change;
 }
 
-static void on_synced(void *arg)
+static void on_synced(void *)
 {
-    (void)arg;
 }
 
 struct admission_watch *admission_watch_new(struct event_base *base, struct kube_client *client,

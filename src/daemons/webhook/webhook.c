@@ -119,11 +119,10 @@ static void drop(struct inquiry *i)
 }
 
 /* The client has closed the connection: we must free the request (see metrics_server.c). */
-static void on_closed(struct evhttp_connection *connection, void *arg)
+static void on_closed(struct evhttp_connection *, void *arg)
 {
     struct inquiry *i = arg;
 
-    (void)connection;
     if (!i->server->is_ending)
         evhttp_request_free(i->request);
     drop(i);

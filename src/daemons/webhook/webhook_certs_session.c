@@ -85,14 +85,13 @@ static void webhook_certs_child_done(struct webhook_certs_child *c)
     c->pid = 0;
 }
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(evutil_socket_t fd, short, void *arg)
 {
     struct webhook_certs_child *c = arg;
     char bytes[CHUNK];
     ssize_t n = read(fd, bytes, sizeof(bytes));
     json_t *data;
 
-    (void)what;
     if (n > 0)
         text_add_n(&c->received, bytes, (size_t)n);
     if (n > 0 || (n < 0 && errno == EINTR))

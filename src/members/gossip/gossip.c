@@ -428,9 +428,8 @@ static struct gossip_addr addr_of(const struct sockaddr_storage *from)
 /* --- the session: actions of the state machine --- */
 
 /* For nonces. getrandom does not return less than requested up to 256 bytes. */
-static void session_random(void *arg, void *bytes, size_t len)
+static void session_random(void *, void *bytes, size_t len)
 {
-    (void)arg;
     if (getrandom(bytes, len, 0) != (ssize_t)len)
         abort();
 }
@@ -634,11 +633,10 @@ static void session_on_timer(void *arg)
     session_act(s);
 }
 
-static void session_on_packet(evutil_socket_t fd, short what, void *arg)
+static void session_on_packet(evutil_socket_t fd, short, void *arg)
 {
     struct gossip_session *s = arg;
 
-    (void)what;
     for (int i = 0; i < PACKET_BATCH; i++) {
         struct sockaddr_storage from = {0};
         socklen_t from_len = sizeof(from);

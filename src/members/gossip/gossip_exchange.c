@@ -765,9 +765,8 @@ void gossip_on_request(struct gossip *g, struct mono now, struct gossip_addr fro
 
 /* --- sharing, periodic push/pulls, the clock --- */
 
-static bool is_partner(const struct gossip *g, const struct member *m, const void *arg)
+static bool is_partner(const struct gossip *g, const struct member *m, const void *)
 {
-    (void)arg;
     return m != g->me && m->state == GOSSIP_IS_ALIVE;
 }
 

@@ -377,9 +377,8 @@ static struct mono probe_deadline(const struct gossip *g)
 /* --- rounds of gossip --- */
 
 /* Selects the recipients of gossip. Includes recently dead nodes, so that they can refute. */
-static bool is_listener(const struct gossip *g, const struct member *m, const void *arg)
+static bool is_listener(const struct gossip *g, const struct member *m, const void *)
 {
-    (void)arg;
     if (m == g->me)
         return false;
     switch (m->state) {

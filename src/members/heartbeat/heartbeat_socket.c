@@ -159,12 +159,10 @@ void heartbeat_socket_doze(struct heartbeat_socket *s, struct mono until)
     arrivals_doze(s->arrivals, mono_is_set(until));
 }
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(evutil_socket_t, short, void *arg)
 {
     const struct heartbeat_socket *s = arg;
 
-    (void)fd;
-    (void)what;
     s->options.readable(s->options.arg);
 }
 

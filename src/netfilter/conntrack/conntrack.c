@@ -158,19 +158,17 @@ static bool is_stuck(void *arg, const struct nlmsghdr *entry)
 /* Whether only another connection's socket has answered the entry. It must be deleted, because it
  * would take the packets of the real connection, and of every later one with the same ports.
  * Entries in other zones are skipped, because OVN uses the same label bits there. */
-static bool has_false_reply(void *arg, const struct nlmsghdr *entry)
+static bool has_false_reply(void *, const struct nlmsghdr *entry)
 {
     struct tcp_entry e;
 
-    (void)arg;
     return tcp_entry_decode(&e, netlink_payload(entry, 0)) && e.has_false_reply && !e.has_zone;
 }
 
-static bool is_successor(void *arg, const struct nlmsghdr *entry)
+static bool is_successor(void *, const struct nlmsghdr *entry)
 {
     struct flow f;
 
-    (void)arg;
     return flow_decode(&f, netlink_payload(entry, 0)) && !f.is_time_wait && !f.is_reset &&
            f.expires_s <= EXPIRE_S;
 }

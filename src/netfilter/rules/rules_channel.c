@@ -119,9 +119,8 @@ static void receive_more(struct rules_channel *c)
         deliver(c);
 }
 
-static void on_ready(evutil_socket_t fd, short what, void *arg)
+static void on_ready(evutil_socket_t, short what, void *arg)
 {
-    (void)fd;
     if ((what & EV_WRITE) != 0)
         send_more(arg);
     else

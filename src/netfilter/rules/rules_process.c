@@ -45,14 +45,11 @@ static void report_death(void)
     self.died(self.arg);
 }
 
-static void on_child_ended(evutil_socket_t signal_number, short what, void *arg)
+static void on_child_ended(evutil_socket_t, short, void *)
 {
     bool is_killed;
     int status;
 
-    (void)signal_number;
-    (void)what;
-    (void)arg;
     if (waitpid(self.pid, &status, WNOHANG) != self.pid)
         return;
     self.is_reaped = true;
@@ -64,11 +61,10 @@ static void on_child_ended(evutil_socket_t signal_number, short what, void *arg)
     report_death();
 }
 
-static void on_check(void *arg)
+static void on_check(void *)
 {
     bool hangs = false;
 
-    (void)arg;
     for (size_t i = 0; i < RULES_JOBS; i++) {
         const struct rules_channel *c = &self.channels[i];
         const bool waits = rules_channel_is_busy(c) && c->replies == self.seen[i].replies;

@@ -37,11 +37,10 @@ static void schedule(struct stale_flows *s)
         timer_in(&s->timer, PAUSE_NS);
 }
 
-static void on_swept(void *arg, int result, struct rd rest)
+static void on_swept(void *arg, int result, struct rd)
 {
     struct stale_flows *s = arg;
 
-    (void)rest;
     if (result < 0)
         log_warn("UDP flows stay on endpoints that are gone: check that the kernel has "
                  "nf_conntrack_netlink",

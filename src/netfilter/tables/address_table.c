@@ -147,9 +147,8 @@ static uint32_t load_original_port(struct nft_batch *b, uint32_t reg, enum ip_fa
 }
 
 /* Both load a number below `count`. */
-static void draw_at_random(struct nft_batch *b, enum ip_family family, uint32_t count)
+static void draw_at_random(struct nft_batch *b, enum ip_family, uint32_t count)
 {
-    (void)family;
     nft_open(b, "numgen");
     nft_put_u32(b, NFTA_NG_DREG, NFT_KEY);
     nft_put_u32(b, NFTA_NG_MODULUS, count);

@@ -313,9 +313,8 @@ bool dnat_table_exists(const struct dnat_socket *s)
 
 /* Writes the restart table. Its chain registers the NAT hooks, and its rule turns connection
  * tracking on. */
-static void fill_restart(struct nft_batch *b, const void *arg)
+static void fill_restart(struct nft_batch *b, const void *)
 {
-    (void)arg;
     nft_add_base_chain(b, "arriving", "nat", NF_INET_PRE_ROUTING, NF_IP_PRI_NAT_DST + BEFORE_PROXY);
     nft_if_ct_any(b, NFT_CT_STATUS, IPS_DST_NAT);
     nft_end(b);

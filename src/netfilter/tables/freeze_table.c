@@ -68,9 +68,8 @@ int freeze_table_add(struct mnl_socket *nl, const char *owner, struct flow_keys 
     return r == -ENOENT ? nft_change_table(nl, name.s, nft_family(k->family), fill, k) : r;
 }
 
-static void put_deletion(struct nft_batch *b, const void *arg)
+static void put_deletion(struct nft_batch *b, const void *)
 {
-    (void)arg;
     nft_begin(b, NFT_MSG_DELTABLE, 0);
 }
 

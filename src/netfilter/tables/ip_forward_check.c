@@ -128,12 +128,10 @@ static void on_event(void *arg, const struct nlmsghdr *nlh)
     s->matters = s->matters || !s->is_nftables || read_dropping_chain(&c, nlh);
 }
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(evutil_socket_t, short, void *arg)
 {
     struct source *s = arg;
 
-    (void)fd;
-    (void)what;
     s->matters = false;
     /* An error means that events were lost, which may have mattered too. */
     if (netlink_receive(s->nl, READ_BATCH, on_event, s) < 0 || s->matters)

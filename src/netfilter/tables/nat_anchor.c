@@ -14,9 +14,8 @@
 
 /* Writes two chains that change no packet. One NAT chain registers all NAT hooks of its family. A
  * rule that mentions conntrack registers conntrack's hooks, even if nothing jumps to the rule. */
-static void fill(struct nft_batch *b, const void *arg)
+static void fill(struct nft_batch *b, const void *)
 {
-    (void)arg;
     nft_add_base_chain(b, "keep_nat", "nat", NF_INET_LOCAL_IN, NF_IP_PRI_NAT_SRC);
     nft_add_chain(b, "keep_conntrack");
     nft_if_ct_any(b, NFT_CT_STATE, NF_CT_STATE_BIT(IP_CT_ESTABLISHED));

@@ -43,9 +43,8 @@ int node_proxy_find_rules(struct mnl_socket *nl, enum ip_family family, bool *re
     return r;
 }
 
-static void note_rule(void *arg, const struct nlmsghdr *rule)
+static void note_rule(void *arg, const struct nlmsghdr *)
 {
-    (void)rule;
     *(bool *)arg = true;
 }
 

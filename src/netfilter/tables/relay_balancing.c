@@ -247,9 +247,8 @@ static void put_syn(struct nft_batch *b, const struct relay_table *t)
     nft_verdict(b, NF_ACCEPT);
 }
 
-static void put_balance(struct nft_batch *b, const struct relay_table *t)
+static void put_balance(struct nft_batch *b, const struct relay_table *)
 {
-    (void)t;
     if_bucket_is_remote(b);
     relay_set_message_type(b, RELAY_TTL_DIRECT);
     nft_go(b, NFT_GOTO, "balance_send");

@@ -99,11 +99,10 @@ struct search {
     const struct announced *found;
 };
 
-static void look_at(void *arg, const struct announced *s, const char *service)
+static void look_at(void *arg, const struct announced *s, const char *)
 {
     struct search *search = arg;
 
-    (void)service;
     for (size_t i = 0; announced_by(s, ANNOUNCE_BGP) && i < s->ip_count; i++) {
         if (ip_eq(announced_ips(s)[i], search->ip))
             search->found = s;
@@ -151,7 +150,7 @@ static void pass_on(struct path_mtu *p, const struct path_mtu_error *e)
     p->counts.passed++;
 }
 
-static void on_packet(evutil_socket_t fd, short what, void *arg)
+static void on_packet(evutil_socket_t fd, short, void *arg)
 {
     const struct family *f = arg;
     uint8_t buffer[PACKET_FRAME_MAX];
@@ -160,7 +159,6 @@ static void on_packet(evutil_socket_t fd, short what, void *arg)
     CLEANUP(sanitizer_release)
     const uint8_t *packet = sanitizer_isolate(buffer, len > 0 ? (size_t)len : 0);
 
-    (void)what;
     if (len > 0 && path_mtu_read(&e, packet, (size_t)len) == 0)
         pass_on(f->owner, &e);
 }

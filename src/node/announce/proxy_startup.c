@@ -86,9 +86,8 @@ static void check(void *arg)
     finish_check(p, state == PROXY_SERVES);
 }
 
-static void on_answer(void *arg, const void *holder)
+static void on_answer(void *arg, const void *)
 {
-    (void)holder;
     check(arg);
 }
 

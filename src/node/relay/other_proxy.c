@@ -82,9 +82,8 @@ static int send_tests(int fd, const struct interface *i)
     return 0;
 }
 
-static void note_network(struct prefix network, void *arg)
+static void note_network(struct prefix, void *arg)
 {
-    (void)network;
     *(bool *)arg = true;
 }
 

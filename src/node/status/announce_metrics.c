@@ -31,12 +31,11 @@ static void emit_announced(void *arg, const struct announced *s, const char *ser
     }
 }
 
-static void emit_all_announced(struct exposition *x, unsigned which, const void *owner)
+static void emit_all_announced(struct exposition *x, unsigned, const void *owner)
 {
     const struct announcer_options *o = announcer_options(owner);
     struct announced_walk w = {x, o->node};
 
-    (void)which;
     o->feed->each(o->feed->arg, emit_announced, &w);
 }
 
@@ -47,25 +46,23 @@ struct pool_walk {
     uint64_t *counts; /* for each pool, by protocol */
 };
 
-static void count_announced(void *arg, const struct announced *s, const char *service)
+static void count_announced(void *arg, const struct announced *s, const char *)
 {
     const struct pool_walk *w = arg;
     const struct pool *pool = snapshot_pool_of(w->cfg, announced_ips(s), s->ip_count);
 
-    (void)service;
     for (int p = 0; pool != NULL && p < ANNOUNCE_PROTOCOLS; p++) {
         if (announced_by(s, (enum announce_protocol)p))
             w->counts[(pool - w->cfg->pools) * ANNOUNCE_PROTOCOLS + p] += s->ip_count;
     }
 }
 
-static void emit_pools(struct exposition *x, unsigned which, const void *owner)
+static void emit_pools(struct exposition *x, unsigned, const void *owner)
 {
     const struct announce_feed *feed = announcer_options(owner)->feed;
     struct pool_walk w = {.cfg = announcer_moves(owner)->cfg};
     CLEANUP(xfreep) uint64_t *counts = NULL;
 
-    (void)which;
     if (w.cfg == NULL)
         return;
     w.counts = counts = xcalloc(w.cfg->pool_count * ANNOUNCE_PROTOCOLS + 1, sizeof(*counts));
@@ -76,11 +73,10 @@ static void emit_pools(struct exposition *x, unsigned which, const void *owner)
             {"protocol", announce_protocol_name((enum announce_protocol)(i % ANNOUNCE_PROTOCOLS))});
 }
 
-static void emit_moves(struct exposition *x, unsigned which, const void *owner)
+static void emit_moves(struct exposition *x, unsigned, const void *owner)
 {
     const struct moves *m = announcer_moves(owner);
 
-    (void)which;
     for (size_t i = 0; i < m->count_count; i++) {
         const struct move_count *c = &m->counts[i];
 
@@ -451,9 +447,8 @@ static void bgp_metrics_emit_drop(void *arg, const char *reason, uint64_t count)
     exposition_uint(x, count, {"reason", reason});
 }
 
-static void bgp_metrics_emit_drops(struct exposition *x, unsigned which, const void *owner)
+static void bgp_metrics_emit_drops(struct exposition *x, unsigned, const void *owner)
 {
-    (void)which;
     peering_each_bfd_drop(owner, bgp_metrics_emit_drop, x);
 }
 
@@ -464,9 +459,8 @@ static void emit_weight(void *arg, struct prefix p, uint16_t weight)
     exposition_uint(x, weight, {"prefix", prefix_format(p).s});
 }
 
-static void emit_weights(struct exposition *x, unsigned which, const void *owner)
+static void emit_weights(struct exposition *x, unsigned, const void *owner)
 {
-    (void)which;
     peering_each_weight(owner, emit_weight, x);
 }
 
@@ -550,11 +544,10 @@ static void count(const struct membership_peer *p, void *arg)
     t->fast += p->fast;
 }
 
-static void emit_members(struct exposition *x, unsigned which, const void *owner)
+static void emit_members(struct exposition *x, unsigned, const void *owner)
 {
     struct tally t = {0};
 
-    (void)which;
     membership_each(owner, count, &t);
     exposition_uint(x, t.alive, {"detection", "gossip"});
     exposition_uint(x, t.fast, {"detection", "fast"});
@@ -568,9 +561,8 @@ static void member_metrics_emit_drop(void *arg, const char *protocol, const char
     exposition_uint(x, n, {"protocol", protocol}, {"reason", reason});
 }
 
-static void member_metrics_emit_drops(struct exposition *x, unsigned which, const void *owner)
+static void member_metrics_emit_drops(struct exposition *x, unsigned, const void *owner)
 {
-    (void)which;
     membership_each_drop(owner, member_metrics_emit_drop, x);
 }
 
@@ -658,11 +650,10 @@ static const struct metric_family answers_families[] = {
 
 /* --- path MTU --- */
 
-static void emit_path_mtu(struct exposition *x, unsigned which, const void *owner)
+static void emit_path_mtu(struct exposition *x, unsigned, const void *owner)
 {
     struct path_mtu_counts counts = path_mtu_counts(owner);
 
-    (void)which;
     exposition_uint(x, counts.passed, {"direction", "sent"});
     exposition_uint(x, counts.taken, {"direction", "received"});
 }

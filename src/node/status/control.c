@@ -106,13 +106,11 @@ static void write_all(int fd, const char *bytes, size_t len)
 
 /* --- in the parent --- */
 
-static void on_ended(evutil_socket_t signal_number, short what, void *arg)
+static void on_ended(evutil_socket_t, short, void *arg)
 {
     struct control_children *c = arg;
     size_t left = 0;
 
-    (void)signal_number;
-    (void)what;
     for (size_t i = 0; i < c->count; i++) {
         if (waitpid(c->pids[i], NULL, WNOHANG) == 0)
             c->pids[left++] = c->pids[i];
@@ -339,11 +337,10 @@ static void on_client_request(struct bufferevent *stream, void *arg)
     free(line);
 }
 
-static void on_client_taken(struct bufferevent *stream, void *arg)
+static void on_client_taken(struct bufferevent *, void *arg)
 {
     struct client *k = arg;
 
-    (void)stream;
     if (k->reply != NULL)
         client_go_on(k);
     else if (k->has_asked)
@@ -367,12 +364,11 @@ static void ask_without_line(struct client *k)
     client_ask(k, request);
 }
 
-static void on_client_event(struct bufferevent *stream, short what, void *arg)
+static void on_client_event(struct bufferevent *, short what, void *arg)
 {
     struct client *k = arg;
     bool has_ended = (what & BEV_EVENT_EOF) != 0 || what == (BEV_EVENT_READING | BEV_EVENT_TIMEOUT);
 
-    (void)stream;
     if (!k->has_asked && (what & BEV_EVENT_READING) != 0 && has_ended)
         ask_without_line(k);
     else

@@ -89,17 +89,15 @@ json_t *relay_status(const struct announcer *a)
                      links, "protection", protection_status(r));
 }
 
-static void emit_active(struct exposition *x, unsigned which, const void *owner)
+static void emit_active(struct exposition *x, unsigned, const void *owner)
 {
-    (void)which;
     exposition_uint(x, relay_obstacle(owner) == NULL);
 }
 
-static void emit_packets(struct exposition *x, unsigned which, const void *owner)
+static void emit_packets(struct exposition *x, unsigned, const void *owner)
 {
     const struct relay_link *l;
 
-    (void)which;
     for (size_t i = 0; (l = relay_link_at(owner, i)) != NULL; i++) {
         for (enum relay_counter c = 0; (int)c < RELAY_COUNTERS; c++)
             exposition_uint(x, l->round.memory.counters[c], {"family", family_of(l)},
@@ -107,11 +105,10 @@ static void emit_packets(struct exposition *x, unsigned which, const void *owner
     }
 }
 
-static void emit_connections(struct exposition *x, unsigned which, const void *owner)
+static void emit_connections(struct exposition *x, unsigned, const void *owner)
 {
     struct shadows_report s;
 
-    (void)which;
     if (relay_shadows(owner) == NULL)
         return;
     s = shadows_report(relay_shadows(owner));
@@ -123,11 +120,10 @@ static void emit_connections(struct exposition *x, unsigned which, const void *o
                     {"state", "unprotected"});
 }
 
-static void emit_adoptions(struct exposition *x, unsigned which, const void *owner)
+static void emit_adoptions(struct exposition *x, unsigned, const void *owner)
 {
     struct shadows_report s;
 
-    (void)which;
     if (relay_shadows(owner) == NULL)
         return;
     s = shadows_report(relay_shadows(owner));

@@ -626,11 +626,10 @@ struct watched *watched_free(struct watched *first)
 
 /* --- queries --- */
 
-void monitor_emit_times(struct exposition *x, unsigned which, const void *monitor)
+void monitor_emit_times(struct exposition *x, unsigned, const void *monitor)
 {
     const struct monitor *m = monitor;
 
-    (void)which;
     exposition_durations(x, bounds_ns, m->counts, ARRAY_SIZE(bounds_ns), m->sum_ns);
 }
 

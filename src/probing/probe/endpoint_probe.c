@@ -147,11 +147,10 @@ static void ask_http(struct endpoint_probe *p)
     (void)evhttp_make_request(p->http, request, EVHTTP_REQ_GET, p->path); /* else `limit` ends it */
 }
 
-static void on_tcp(struct bufferevent *bev, short what, void *arg)
+static void on_tcp(struct bufferevent *, short what, void *arg)
 {
     struct endpoint_probe *p = arg;
 
-    (void)bev;
     stop_asking(p);
     if ((what & BEV_EVENT_CONNECTED) != 0)
         note_good(p);
@@ -183,12 +182,10 @@ static void renew_credentials(struct endpoint_probe *p)
     p->tls = tls;
 }
 
-static void on_tick(evutil_socket_t fd, short what, void *arg)
+static void on_tick(evutil_socket_t, short, void *arg)
 {
     struct endpoint_probe *p = arg;
 
-    (void)fd;
-    (void)what;
     if (p->http != NULL || p->tcp != NULL)
         return; /* the previous probe is still pending */
     renew_credentials(p);

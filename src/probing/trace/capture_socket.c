@@ -178,10 +178,8 @@ static bool read_batch(struct capture *c)
     return count == BATCH;
 }
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(evutil_socket_t, short, void *arg)
 {
-    (void)fd;
-    (void)what;
     (void)read_batch(arg);
 }
 

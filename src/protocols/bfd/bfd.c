@@ -210,12 +210,10 @@ static void watch(struct bfd_listener *l)
     (void)event_add(&l->readable, NULL); /* fails only without memory */
 }
 
-static void on_poll(evutil_socket_t fd, short what, void *arg)
+static void on_poll(evutil_socket_t, short, void *arg)
 {
     struct bfd_listener *l = arg;
 
-    (void)fd;
-    (void)what;
     l->empty_polls = read_all(l) ? 0 : l->empty_polls + 1;
     if (l->empty_polls < EMPTY_POLLS_MAX)
         poll_next(l);
@@ -239,12 +237,10 @@ static void count_wake_up(struct bfd_listener *l)
 }
 
 /* Level-triggered: the loop calls it again if there is more. */
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(evutil_socket_t, short, void *arg)
 {
     struct bfd_listener *l = arg;
 
-    (void)fd;
-    (void)what;
     (void)read_batch(l);
     count_wake_up(l);
 }
@@ -550,23 +546,19 @@ static void bfd_session_perform(struct bfd_session *s, struct mono now, unsigned
     arm(s);
 }
 
-static void on_echo(evutil_socket_t fd, short what, void *arg)
+static void on_echo(evutil_socket_t, short, void *arg)
 {
     struct bfd_session *s = arg;
 
-    (void)fd;
-    (void)what;
     if (bfd_session_read_echo(s))
         bfd_session_perform(s, mono_now(), 0);
 }
 
-static void on_timer(evutil_socket_t fd, short what, void *arg)
+static void on_timer(evutil_socket_t, short, void *arg)
 {
     struct bfd_session *s = arg;
     struct mono now = mono_now();
 
-    (void)fd;
-    (void)what;
     s->armed = (struct mono){0};
     /* Before a detection time expires, read the packets that have arrived. */
     if (!mono_before(now, mono_earlier(s->fsm.silent, s->fsm.echo_silent))) {
@@ -767,13 +759,11 @@ static void update_users(struct bfd_session *s)
     }
 }
 
-static void on_soon(evutil_socket_t fd, short what, void *arg)
+static void on_soon(evutil_socket_t, short, void *arg)
 {
     struct bfd_engine *e = arg;
     struct bfd_session **at = &e->sessions;
 
-    (void)fd;
-    (void)what;
     for (struct bfd_session *s = e->sessions; s != NULL; s = s->next)
         update_users(s);
     while (*at != NULL) {
@@ -862,11 +852,8 @@ void bfd_on_stale_end(struct bfd_user *u, void (*fn)(void *arg))
     event_active(&u->session->engine->soon, EV_TIMEOUT, 0);
 }
 
-static void ignore(void *arg, bool up, const char *diagnostic)
+static void ignore(void *, bool, const char *)
 {
-    (void)arg;
-    (void)up;
-    (void)diagnostic;
 }
 
 void bfd_mute(struct bfd_user *u)

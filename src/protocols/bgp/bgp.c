@@ -452,13 +452,11 @@ bool bgp_is_closing(const struct bgp *b)
 }
 
 /* All connections have ended, or the time is over. */
-static void on_shutdown(evutil_socket_t fd, short what, void *arg)
+static void on_shutdown(evutil_socket_t, short, void *arg)
 {
     struct bgp *b = arg;
     void (*done)(void *arg) = b->shutdown_done;
 
-    (void)fd;
-    (void)what;
     event_del(&b->shutdown_event);
     b->shutdown_done = NULL;
     if (done != NULL)

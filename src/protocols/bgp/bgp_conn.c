@@ -137,12 +137,10 @@ static void updates_own(struct bgp_conn *c)
 
 /* --- the end of a connection --- */
 
-static void on_reap(evutil_socket_t fd, short what, void *arg)
+static void on_reap(evutil_socket_t, short, void *arg)
 {
     struct bgp *b = arg;
 
-    (void)fd;
-    (void)what;
     while (b->dead != NULL) {
         struct bgp_conn *c = b->dead;
 
@@ -377,13 +375,11 @@ void bgp_conn_read(struct bgp_conn *c)
         conn_keep(c, bytes + used, len - used);
 }
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(evutil_socket_t, short, void *arg)
 {
     struct bgp_conn *c = arg;
     struct bgp_session *s = c->session;
 
-    (void)fd;
-    (void)what;
     bgp_conn_read(c);
     if (s != NULL)
         s->engine->owner->act(s);
@@ -418,13 +414,11 @@ static void conn_shut(struct bgp_conn *c)
         bgp_conn_drop(c);
 }
 
-static void on_writable(evutil_socket_t fd, short what, void *arg)
+static void on_writable(evutil_socket_t, short, void *arg)
 {
     struct bgp_conn *c = arg;
     struct bgp_session *s = c->session;
 
-    (void)fd;
-    (void)what;
     if (c->dialling) {
         conn_dialled(c);
     } else {
@@ -436,10 +430,8 @@ static void on_writable(evutil_socket_t fd, short what, void *arg)
         s->engine->owner->act(s);
 }
 
-static void on_expiry(evutil_socket_t fd, short what, void *arg)
+static void on_expiry(evutil_socket_t, short, void *arg)
 {
-    (void)fd;
-    (void)what;
     bgp_conn_drop(arg);
 }
 

@@ -72,12 +72,11 @@ static void arp_session_handle(struct arp_session *s, const uint8_t *frame, size
                   F_S("reason", arp_result_name(result)));
 }
 
-static void arp_session_on_readable(evutil_socket_t fd, short what, void *arg)
+static void arp_session_on_readable(evutil_socket_t fd, short, void *arg)
 {
     struct arp_session *s = arg;
     uint8_t buffer[PACKET_FRAME_MAX];
 
-    (void)what;
     for (int i = 0; i < ARP_BATCH; i++) {
         int n = packet_recv(fd, buffer);
         CLEANUP(sanitizer_release)

@@ -40,13 +40,12 @@ struct arp_meter {
 
 /* --- the kernel's frames --- */
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(evutil_socket_t fd, short, void *arg)
 {
     struct arp_meter *m = arg;
     uint8_t buffer[PACKET_FRAME_MAX];
     struct arp_packet p;
 
-    (void)what;
     for (int k = 0; k < READ_BATCH; k++) {
         int n = packet_recv(fd, buffer);
         CLEANUP(sanitizer_release)
@@ -135,11 +134,10 @@ struct unresolved_count {
     struct arp_meter *meter;
 };
 
-static void count_unresolved(void *arg, struct ip ip, uint32_t age)
+static void count_unresolved(void *arg, struct ip ip, uint32_t)
 {
     const struct unresolved_count *c = arg;
 
-    (void)age;
     c->meter->unresolved += address_find(c->l2, ip) != NULL;
 }
 

@@ -89,13 +89,12 @@ static bool shows_link(const struct owner_socket *s, const uint8_t *frame, size_
     return ndp_read(&ndp, frame, len) == 0 && s->l2->is_checked(s->l2->guard, ndp.target);
 }
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(evutil_socket_t fd, short, void *arg)
 {
     const struct owner_socket *s = arg;
     uint8_t buffer[PACKET_FRAME_MAX];
     struct owner_answer answer;
 
-    (void)what;
     for (int k = 0; k < READ_BATCH; k++) {
         int n = packet_recv(fd, buffer);
         CLEANUP(sanitizer_release)
@@ -291,11 +290,10 @@ struct neighbours {
     size_t count;
 };
 
-static void add_neighbour(void *arg, struct ip ip, uint32_t age)
+static void add_neighbour(void *arg, struct ip ip, uint32_t)
 {
     struct neighbours *n = arg;
 
-    (void)age;
     if (n->count < NEIGHBOURS_MAX)
         n->ips[n->count++] = ip;
 }

@@ -226,12 +226,11 @@ static void ra_handle(struct ra *r, const struct ra_packet *p)
                   F_S("from", ip_format(p->from).s), F_S("reason", ra_result_name(result)));
 }
 
-static void ra_on_readable(evutil_socket_t fd, short what, void *arg)
+static void ra_on_readable(evutil_socket_t fd, short, void *arg)
 {
     struct ra *r = arg;
     struct ra_packet p;
 
-    (void)what;
     for (int i = 0; i < RA_BATCH; i++) {
         int n = ra_socket_recv(fd, &p);
 

@@ -17,12 +17,10 @@ enum { READ_BATCH = 16 };
 
 /* --- a connection --- */
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(evutil_socket_t, short, void *arg)
 {
     struct peering *peering = arg;
 
-    (void)fd;
-    (void)what;
     peering->share.turn.fn(peering);
 }
 

@@ -224,19 +224,17 @@ static void on_sweep(void *arg)
 }
 
 /* on_accept ends the pause early. After an error, the whole pause applies. */
-static int admit_one(void *arg, int fd)
+static int admit_one(void *arg, int)
 {
     struct http_server *s = arg;
 
-    (void)fd;
     (void)evconnlistener_enable(s->acceptor); /* if this fails, it is repeated after the pause */
     listener_pause(&s->listener, LISTENER_RETRY_NS);
     return -EAGAIN;
 }
 
-static void on_accept_error(struct evconnlistener *acceptor, void *evhttp)
+static void on_accept_error(struct evconnlistener *acceptor, void *)
 {
-    (void)evhttp;
     listener_log_error("HTTP", errno);
     (void)evconnlistener_disable(acceptor); /* cannot fail for a socket */
 }

@@ -30,12 +30,10 @@ DEFINE_CLEANUP(struct metrics_server, metrics_server_free);
 
 /* --- metrics of the event loop --- */
 
-static void emit_loop(struct exposition *x, unsigned which, const void *owner)
+static void emit_loop(struct exposition *x, unsigned, const void *)
 {
     const struct loop_busy *b = loop_busy();
 
-    (void)which;
-    (void)owner;
     exposition_durations(x, loop_busy_bounds_ns, b->counts, LOOP_BUSY_BOUNDS, b->sum_ns);
 }
 
@@ -123,9 +121,8 @@ static uint64_t descriptors_max(void)
     return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
 }
 
-static void emit_process(struct exposition *x, unsigned which, const void *owner)
+static void emit_process(struct exposition *x, unsigned which, const void *)
 {
-    (void)owner;
     switch ((enum process_fact)which) {
     case CPU:
         exposition_seconds(x, cpu_ns());
@@ -368,10 +365,8 @@ uint64_t cluster_undecodable(const struct cluster *c)
 
 /* --- metrics of the build --- */
 
-static void emit_build(struct exposition *x, unsigned which, const void *owner)
+static void emit_build(struct exposition *x, unsigned, const void *)
 {
-    (void)which;
-    (void)owner;
     exposition_uint(x, 1, {"version", build_version()});
 }
 
@@ -436,11 +431,10 @@ static void end_scrape(struct scrape *s)
 
 /* When the client closes the connection, we must free the request, which we have not answered yet.
  * When the server is freed, evhttp frees it. */
-static void on_closed(struct evhttp_connection *connection, void *arg)
+static void on_closed(struct evhttp_connection *, void *arg)
 {
     struct scrape *s = arg;
 
-    (void)connection;
     if (!s->server->is_ending)
         evhttp_request_free(s->request);
     drop(s);
@@ -456,10 +450,8 @@ static void refuse(struct scrape *s, int code, const char *text)
 
 /* --- the response --- */
 
-static void free_chars(const void *chars, size_t len, void *arg)
+static void free_chars(const void *chars, size_t, void *)
 {
-    (void)len;
-    (void)arg;
     free((void *)(uintptr_t)chars);
 }
 
@@ -481,7 +473,7 @@ static struct text next_piece(struct scrape *s)
     return piece;
 }
 
-static void send_next(struct evhttp_connection *connection, void *arg)
+static void send_next(struct evhttp_connection *, void *arg)
 {
     struct scrape *s = arg;
     struct evhttp_request *request = s->request;
@@ -489,7 +481,6 @@ static void send_next(struct evhttp_connection *connection, void *arg)
     size_t len = piece.len;
     struct evbuffer *out;
 
-    (void)connection;
     if (len == 0) {
         text_done(&piece);
         end_scrape(s);

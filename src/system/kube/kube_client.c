@@ -441,12 +441,11 @@ static void kube_conn_retire_all(struct kube_client *c)
 
 /* --- HTTP/2 --- */
 
-static void on_h2_goaway(void *arg, struct kube_h2 *h)
+static void on_h2_goaway(void *arg, struct kube_h2 *)
 {
     struct kube_conn *conn = arg;
     struct kube_client *c = conn->client;
 
-    (void)h;
     c->stats.goaways++;
     log_debug("GOAWAY from the API server", F_S("address", conn->address));
     if (c->current == conn)
@@ -454,11 +453,10 @@ static void on_h2_goaway(void *arg, struct kube_h2 *h)
     pump_soon(c);
 }
 
-static void on_h2_room(void *arg, struct kube_h2 *h)
+static void on_h2_room(void *arg, struct kube_h2 *)
 {
     struct kube_conn *conn = arg;
 
-    (void)h;
     pump_soon(conn->client);
 }
 
@@ -496,9 +494,8 @@ static void h2_start(struct kube_conn *conn, struct bufferevent *stream)
 
 /* --- HTTP/1.1 --- */
 
-static void on_h1_closed(void *arg, struct kube_h1 *h)
+static void on_h1_closed(void *arg, struct kube_h1 *)
 {
-    (void)h;
     conn_die(arg);
 }
 

@@ -241,12 +241,11 @@ static void on_poll(void *arg)
     reload(r);
 }
 
-static void on_folder(evutil_socket_t fd, short what, void *arg)
+static void on_folder(evutil_socket_t fd, short, void *arg)
 {
     struct kube_reload *r = arg;
     char events[4096]; /* their contents do not matter */
 
-    (void)what;
     while (read(fd, events, sizeof(events)) > 0)
         ;
     if (!timer_is_pending(&r->settle))
@@ -538,12 +537,10 @@ static bool read_some(struct kube_exec_plugin *p)
     return true;
 }
 
-static void on_output(evutil_socket_t fd, short what, void *arg)
+static void on_output(evutil_socket_t, short, void *arg)
 {
     struct kube_exec_plugin *p = arg;
 
-    (void)fd;
-    (void)what;
     if (read_some(p))
         return;
     event_del(&p->readable);
@@ -551,15 +548,13 @@ static void on_output(evutil_socket_t fd, short what, void *arg)
         kill(p->run.pid, SIGKILL); /* it may be blocked on the full pipe */
 }
 
-static void on_exited(evutil_socket_t fd, short what, void *arg)
+static void on_exited(evutil_socket_t, short, void *arg)
 {
     struct kube_exec_plugin *p = arg;
     struct kube_exec_credentials fresh = {0};
     bool other_cert;
     int status = 0;
 
-    (void)fd;
-    (void)what;
     if (waitpid(p->run.pid, &status, WNOHANG) == 0)
         return;
     p->run.is_reaped = true;

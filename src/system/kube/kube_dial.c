@@ -190,11 +190,10 @@ static void http_begin(struct tunnel *c, const struct tunnel_target *target)
 
 /* --- the tunnel: start --- */
 
-static void on_event(struct bufferevent *stream, short what, void *arg)
+static void on_event(struct bufferevent *, short what, void *arg)
 {
     int error = EVUTIL_SOCKET_ERROR();
 
-    (void)stream;
     fail(arg, (what & BEV_EVENT_ERROR) != 0 ? strerror(error) : "proxy: connection closed");
 }
 
@@ -369,11 +368,10 @@ static void tunnel_request(struct kube_dial *d, struct bufferevent *stream_take)
     d->tunnel = tunnel_new(stream_take, &target, on_tunnel, d);
 }
 
-static void on_proxy_tls_event(struct bufferevent *stream, short what, void *arg)
+static void on_proxy_tls_event(struct bufferevent *, short what, void *arg)
 {
     struct kube_dial *d = arg;
 
-    (void)stream;
     if ((what & BEV_EVENT_CONNECTED) == 0) {
         tls_failed(d, what);
         return;

@@ -38,9 +38,8 @@ struct kube_lookup {
 
 /* Messages about nameservers that fail and recover. Without this function libevent writes them to
  * stderr. */
-static void on_log(int is_warning, const char *text)
+static void on_log(int, const char *text)
 {
-    (void)is_warning;
     log_debug("resolver", F_S("text", text));
 }
 

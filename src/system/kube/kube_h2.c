@@ -110,14 +110,11 @@ static struct kube_h2_stream *stream_of(nghttp2_session *session, int32_t id)
 }
 
 static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name,
-                     size_t name_len, const uint8_t *value, size_t value_len, uint8_t flags,
-                     void *arg)
+                     size_t name_len, const uint8_t *value, size_t value_len, uint8_t, void *)
 {
     struct kube_h2_stream *s = stream_of(session, frame->hd.stream_id);
     struct kube_field field = {(const char *)name, (const char *)value, name_len, value_len};
 
-    (void)flags;
-    (void)arg;
     if (s == NULL || s->exchange == NULL || s->has_head)
         return 0; /* trailers are ignored */
     if (name_len == 7 && memcmp(name, ":status", 7) == 0) {
@@ -174,23 +171,20 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
     return 0;
 }
 
-static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *bytes,
-                   size_t len, void *arg)
+static int on_data(nghttp2_session *session, uint8_t, int32_t id, const uint8_t *bytes, size_t len,
+                   void *)
 {
     struct kube_h2_stream *s = stream_of(session, id);
 
-    (void)flags;
-    (void)arg;
     if (s != NULL && s->exchange != NULL)
         s->exchange->data(s->exchange->arg, (const char *)bytes, len);
     return 0;
 }
 
-static int on_frame_sent(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
+static int on_frame_sent(nghttp2_session *session, const nghttp2_frame *frame, void *)
 {
     struct kube_h2_stream *s;
 
-    (void)arg;
     if (frame->hd.type != NGHTTP2_HEADERS)
         return 0;
     s = stream_of(session, frame->hd.stream_id);
@@ -221,16 +215,13 @@ static int on_stream_close(nghttp2_session *session, int32_t id, uint32_t error,
     return 0;
 }
 
-static ssize_t on_body(nghttp2_session *session, int32_t id, uint8_t *buf, size_t room,
-                       uint32_t *flags, nghttp2_data_source *source, void *arg)
+static ssize_t on_body(nghttp2_session *, int32_t, uint8_t *buf, size_t room, uint32_t *flags,
+                       nghttp2_data_source *source, void *)
 {
     struct kube_h2_stream *s = source->ptr;
     const struct kube_exchange *e = s->exchange;
     size_t len;
 
-    (void)session;
-    (void)id;
-    (void)arg;
     if (e == NULL)
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE; /* cancelled; the stream is reset */
     len = e->body_len - s->body_sent;
@@ -272,9 +263,8 @@ static void on_flush(void *arg)
     close_when_done(h);
 }
 
-static void on_writable(struct bufferevent *stream, void *arg)
+static void on_writable(struct bufferevent *, void *arg)
 {
-    (void)stream;
     on_flush(arg);
 }
 

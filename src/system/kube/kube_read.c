@@ -256,21 +256,18 @@ static void watch_on_head(void *arg, const struct kube_response *response)
     kube_object_watch_schedule(l, LONGEST_PAUSE_NS);
 }
 
-static void watch_on_data(void *arg, const char *bytes, size_t len)
+static void watch_on_data(void *arg, const char *, size_t)
 {
     struct kube_object_watch *l = arg;
 
-    (void)bytes;
-    (void)len;
     kube_call_cancel(TAKE(l->watching));
     kube_object_watch_schedule(l, SETTLE_NS);
 }
 
-static void watch_on_end(void *arg, const struct kube_end *end)
+static void watch_on_end(void *arg, const struct kube_end *)
 {
     struct kube_object_watch *l = arg;
 
-    (void)end;
     l->watching = NULL;
     kube_object_watch_schedule(l, FIRST_PAUSE_NS);
 }

@@ -250,12 +250,10 @@ static void folder_check(struct manifest_watch *f)
     f->pending = true;
 }
 
-static void on_mounts(evutil_socket_t fd, short what, void *arg)
+static void on_mounts(evutil_socket_t, short, void *arg)
 {
     struct manifest_watch *f = arg;
 
-    (void)fd;
-    (void)what;
     folder_check(f);
     schedule(f);
 }
@@ -353,12 +351,10 @@ static bool events_read(struct manifest_watch *f)
     return n > 0;
 }
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(evutil_socket_t, short, void *arg)
 {
     struct manifest_watch *f = arg;
 
-    (void)fd;
-    (void)what;
     for (int i = 0; i < READ_BATCH && events_read(f); i++)
         ;
     schedule(f);

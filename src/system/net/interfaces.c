@@ -496,12 +496,10 @@ static void interfaces_recover(struct interfaces *l)
         interfaces_retry_later(l, r);
 }
 
-static void interfaces_on_readable(evutil_socket_t fd, short what, void *arg)
+static void interfaces_on_readable(evutil_socket_t, short, void *arg)
 {
     struct interfaces *l = arg;
 
-    (void)fd;
-    (void)what;
     for (int i = 0; i < INTERFACES_BATCH; i++) {
         int r = interfaces_receive(l);
 

@@ -47,13 +47,12 @@ static bool make_room(const struct listener_options *o)
     return !is_full(o);
 }
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(evutil_socket_t fd, short, void *arg)
 {
     struct listener *l = arg;
     const struct listener_options *o = &l->options;
     int r = 0;
 
-    (void)what;
     for (int i = 0; i < BATCH && (r == 0 || r == -ECONNABORTED) && make_room(o); i++)
         r = o->accept(o->arg, fd);
     if (r == 0 || r == -ECONNABORTED) {

@@ -167,12 +167,10 @@ static void write_buffered(struct log_output *o)
         log_dropped(o);
 }
 
-static void on_writable(evutil_socket_t fd, short what, void *arg)
+static void on_writable(evutil_socket_t, short, void *arg)
 {
     struct log_output *o = arg;
 
-    (void)fd;
-    (void)what;
     write_buffered(o);
     if (buffered_len(o) > 0)
         (void)event_add(&o->writable, NULL);

@@ -91,11 +91,10 @@ struct leftovers {
     size_t count, cap;
 };
 
-static int collect(const struct event_base *base, const struct event *e, void *arg)
+static int collect(const struct event_base *, const struct event *e, void *arg)
 {
     struct leftovers *l = arg;
 
-    (void)base;
     l->items = array_grow(l->items, &l->cap, l->count + 1, sizeof(struct event *));
     l->items[l->count++] = (struct event *)(uintptr_t)e;
     return 0;

@@ -48,14 +48,13 @@ static int open_socket(uint32_t ifindex)
     return fd_hand_over(&fd);
 }
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(evutil_socket_t fd, short, void *arg)
 {
     const struct ndp_alert *a = arg;
     uint8_t byte;
     struct iovec v = {&byte, sizeof(byte)};
     struct mmsghdr m[BATCH];
 
-    (void)what;
     for (int i = 0; i < BATCH; i++)
         m[i] = (struct mmsghdr){.msg_hdr = {.msg_iov = &v, .msg_iovlen = 1}};
     (void)recvmmsg(fd, m, BATCH, 0, NULL); /* only empties the socket */

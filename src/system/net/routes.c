@@ -192,12 +192,10 @@ void routes_each_gateway(enum ip_family family, gateway_fn fn, void *arg)
 
 /* --- events --- */
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(evutil_socket_t, short, void *arg)
 {
     struct routes *r = arg;
 
-    (void)fd;
-    (void)what;
     event_del(&r->readable);
     timer_in(&r->pause, PAUSE_MS * NS_PER_MS);
 }

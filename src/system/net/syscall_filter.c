@@ -24,9 +24,8 @@
 extern const char gcov_runtime __asm__("__gcov_master") __attribute__((weak));
 
 /* The first object is the program. */
-static int find_interpreter(struct dl_phdr_info *program, size_t size, void *ret_found)
+static int find_interpreter(struct dl_phdr_info *program, size_t, void *ret_found)
 {
-    (void)size;
     for (size_t i = 0; i < program->dlpi_phnum; i++)
         *(bool *)ret_found |= program->dlpi_phdr[i].p_type == PT_INTERP;
     return 1;

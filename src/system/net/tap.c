@@ -53,12 +53,11 @@ static void deliver(const struct tap *t, const uint8_t *buffer, size_t len)
     t->options.received(t->options.arg, frame, len);
 }
 
-static void on_readable(evutil_socket_t fd, short what, void *arg)
+static void on_readable(evutil_socket_t fd, short, void *arg)
 {
     const struct tap *t = arg;
     uint8_t frame[PACKET_FRAME_MAX];
 
-    (void)what;
     /* Reading clears an error such as -ENETDOWN. The owner learns of it from netlink. */
     for (int i = 0, n = 0; i < BATCH && n != -EAGAIN && fd == t->fd; i++) {
         n = packet_recv(fd, frame);
@@ -275,13 +274,11 @@ static void on_timer(void *arg)
     taps_flush(arg);
 }
 
-static void on_ring(evutil_socket_t fd, short what, void *arg)
+static void on_ring(evutil_socket_t, short, void *arg)
 {
     struct taps *all = arg;
     struct packet_ring_frame f;
 
-    (void)fd;
-    (void)what;
     if (!packet_ring_peek(all->ring, 0, &f))
         packet_ring_clear_error(all->ring);
     taps_flush(all);

@@ -64,10 +64,8 @@ bool worker_finish_one(struct worker *w, int64_t ns)
     return true;
 }
 
-static void on_done(evutil_socket_t fd, short what, void *arg)
+static void on_done(evutil_socket_t, short, void *arg)
 {
-    (void)fd;
-    (void)what;
     (void)worker_finish_one(arg, 0); /* another caller may have finished it since the poll */
 }
 
