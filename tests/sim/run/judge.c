@@ -6,7 +6,7 @@
  *  2. An IP is announced for one Service, until the repository moves or removes that Service. No
  *     other Service gets it while a host still announces it for the removed one.
  *  3. In the end, all hosts agree, a request is met, no Service waits beside a free IP, and the
- * hosts send nothing new.
+ * hosts send nothing new. Neither do they keep each other busy after a step.
  *
  * The first two do not apply in the 2 s after a host has started alone, in which a more recent
  * state may still arrive. If none does, and that host's state is outdated, this is the manual's
@@ -21,6 +21,8 @@
 #define REACTION_NS                                                                                \
     MS(150) /* in which a message reaches the announcements, also through a peer                   \
              */
+
+enum { CHANGES_MAX = 30 }; /* that one host may send because of one step */
 
 static struct {
     int ip_of[SERVICES_MAX]; /* with which it was first announced */
@@ -103,11 +105,12 @@ void judge_start(const struct host *h)
 {
     bool is_alone = !h->is_cut;
 
-    j.started[index_of(h)] = mono_now();
+    if (!h->is_member)
+        j.started[index_of(h)] = mono_now();
     for (const struct host *peer = world.hosts; peer < world.hosts + world.host_count; peer++)
         is_alone = is_alone && (peer == h || !is_connected(peer));
     if (is_alone)
-        j.starting_until = mono_add(mono_now(), MS(2000) + REACTION_NS);
+        j.starting_until = mono_add(j.started[index_of(h)], MS(2000) + REACTION_NS);
     if (is_alone && j.is_forked)
         excuse_all("the saved states have different histories");
     if (h->is_member) /* it has been announcing without a network */
@@ -147,6 +150,10 @@ void judge_message(const struct host *from, const struct host *to, bool is_lost)
 
     if (!is_lost && (j.lost_from[index_of(to)] & bit) != 0)
         j.confused_until[index_of(to)] = mono_add(mono_now(), REACTION_NS);
+    for (size_t i = 0; i < world.host_count && !is_lost; i++) { /* what only a stopped host knows */
+        if (!world.hosts[i].is_up)
+            j.lost_from[index_of(to)] |= j.lost_from[index_of(from)] & 1u << i;
+    }
     j.lost_from[index_of(to)] =
         is_lost ? j.lost_from[index_of(to)] | bit : j.lost_from[index_of(to)] & ~bit;
 }
@@ -226,6 +233,13 @@ void judge_announcements(void)
                 judge_announcement(h, s);
         }
     }
+}
+
+void judge_step(void)
+{
+    if (world.changes_shared > CHANGES_MAX * world.host_count)
+        fail("the hosts keep sending changes", 0, world.hosts);
+    world.changes_shared = 0;
 }
 
 void judge_end(void)

@@ -236,6 +236,7 @@ int main(int argc, char **argv)
         for (int i = 0; i < STEPS; i++) {
             take_step();
             events_run_for(any_pause());
+            judge_step();
         }
         end_history();
         if (judge_has_failed())

@@ -87,6 +87,7 @@ void judge_start(const struct host *h);      /* also after a host was connected 
 void judge_plan(const struct host *h);       /* it has applied one */
 void judge_message(const struct host *from, const struct host *to, bool is_lost);
 void judge_announcements(void);
+void judge_step(void); /* the pause after one has ended */
 void judge_end(void);
 bool judge_has_failed(void);
 bool judge_has_excused(void);
