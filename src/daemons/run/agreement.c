@@ -24,18 +24,25 @@ struct bids {
     size_t count;
 };
 
-static int holding_order(const struct holding *x, const struct holding *y)
+static int by_stamp(const void *a, const void *b)
 {
-    if (x->is_announced != y->is_announced)
-        return x->is_announced ? -1 : 1;
+    const struct holding *x = &(*(const struct bid *const *)a)->h,
+                         *y = &(*(const struct bid *const *)b)->h;
+
     if (x->stamp != y->stamp)
         return x->stamp > y->stamp ? -1 : 1;
     return holding_cmp(x, y);
 }
 
-static int by_order(const void *x, const void *y)
+/* The order of agreement.h. */
+static int by_rank(const void *a, const void *b)
 {
-    return holding_order(&(*(const struct bid *const *)x)->h, &(*(const struct bid *const *)y)->h);
+    const struct holding *x = &(*(const struct bid *const *)a)->h,
+                         *y = &(*(const struct bid *const *)b)->h;
+
+    if (x->is_announced != y->is_announced)
+        return x->is_announced ? -1 : 1;
+    return by_stamp(a, b);
 }
 
 static int by_holding(const void *x, const void *y)
@@ -66,8 +73,6 @@ static void add_bids(struct bids *all, const struct agreement_question *q,
         struct bid b = {.h = list->items[i],
                         .is_in_force = list == &host->assigned && (q->is_running || !is_own)};
 
-        if (reached->age_ns < AGREEMENT_TOGETHER_NS)
-            b.h.is_announced = false;
         if (is_late(host, reached))
             b.h.stamp = 0;
         /* A late peer soon sends what remains of its holdings after it has heard of ours. */
@@ -153,7 +158,8 @@ static void judge_bid(struct bid *b, const struct map *winners, const struct agr
     }
 }
 
-static void award(struct bids *all, const struct agreement_question *q, struct arena *a)
+static void award(struct bids *all, const struct agreement_question *q, bool are_starting,
+                  struct arena *a)
 {
     CLEANUP(map_done) struct map served = {0}, winners = {0}; /* by Service, and by IP */
     struct bid **ordered = arena_calloc(a, all->count, sizeof(struct bid *));
@@ -161,12 +167,16 @@ static void award(struct bids *all, const struct agreement_question *q, struct a
     for (size_t i = 0; i < all->count; i++)
         ordered[i] = &all->items[i];
     if (all->count > 1)
-        qsort(ordered, all->count, sizeof(struct bid *), by_order);
+        qsort(ordered, all->count, sizeof(struct bid *), are_starting ? by_stamp : by_rank);
     for (size_t i = 0; i < all->count; i++) {
         struct bid *b = ordered[i];
 
-        if (map_find_str(&served, b->h.service) != NULL)
-            continue;
+        if (map_find_str(&served, b->h.service) != NULL) {
+            if (!b->is_in_force)
+                continue;
+            b->is_refused =
+                true; /* a host that cannot follow the Service goes on using these IPs */
+        }
         judge_bid(b, &winners, q);
         if (b->outcome != BID_LOST && !b->is_refused)
             (void)map_put_str(&served, b->h.service, b); /* it is new */
@@ -208,7 +218,7 @@ struct agreement agreement_reach(const struct agreement_question *q, struct aren
         reached.revision = host->revision > reached.revision ? host->revision : reached.revision;
     }
     all = bids_of(q, &reached, scratch);
-    award(&all, q, scratch);
+    award(&all, q, reached.age_ns < AGREEMENT_TOGETHER_NS, scratch);
     take_winners(&reached, &all, a);
     return reached;
 }
@@ -302,10 +312,12 @@ static bool set_rank(struct holding *h, const struct agreement_question *q,
         h->is_announced = best->is_announced;
         return false;
     }
-    /* A holding that has lost gets no better rank. Neither do IPs from files that contradict the
+    /* A holding that has lost gets no stamp. Neither do IPs from files that contradict the
      * peers from the start, because such files may be outdated. */
-    if (before != NULL && holding_cmp(before, h) == 0)
+    if (before != NULL && holding_cmp(before, h) == 0) {
+        h->is_announced = before->is_announced;
         return false;
+    }
     if (best != NULL && (before == NULL || holding_cmp(before, best) != 0))
         return false;
     /* A Service that the files have moved must come before its own earlier holding. */
