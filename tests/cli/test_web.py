@@ -205,7 +205,7 @@ def test_the_spans_of_a_pool_cover_it(page):
     assert [(s["first"][8:], s["use"], s.get("count", 1), s.get("services", [])) for s in shown["ranges"][0]["spans"]] == [
         ("248", "used", 1, ["default/web"]), ("249", "used", 1, ["default/zz-idle"]), ("250", "reserved", 1, ["shop/db"]),
         ("251", "free", 4, []), ("255", "avoided", 1, [])]
-    assert shown["families"] == [{"name": "IPv4", "used": 2, "free": 5, "reserved": 1, "kept": 0, "node": 0}]
+    assert shown["families"] == [{"name": "IPv4", "used": 2, "free": 5, "requested": 0, "reserved": 1, "kept": 0, "node": 0}]
 
 
 def test_only_changes_are_sent(page, manifests, write):
@@ -306,7 +306,7 @@ def test_pools_have_the_ips_in_the_status(web, api):
         pass
     assert {s["first"]: s["services"] for s in pools[0]["ranges"][0]["spans"] if s["use"] == "used"} == {
         "192.0.2.252": ["default/old"], "192.0.2.255": ["default/buggy"]}
-    assert pools[0]["families"] == [{"name": "IPv4", "used": 2, "free": 6, "reserved": 1, "kept": 0, "node": 0}]
+    assert pools[0]["families"] == [{"name": "IPv4", "used": 2, "free": 6, "requested": 0, "reserved": 1, "kept": 0, "node": 0}]
 
 
 def test_a_pool_in_another_namespace_needs_attention(web, api):
