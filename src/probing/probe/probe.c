@@ -272,12 +272,14 @@ static void on_heard(void *arg, const struct probe_heard *h)
     struct mono now = mono_now();
 
     for (struct run *r = at->prober->runs; r != NULL; r = r->next) {
-        const unsigned stations = r->fsm.station_count;
+        uint8_t before[sizeof(r->fsm.stations)];
 
         if (r->at != at)
             continue;
+        memcpy(before, r->fsm.stations, sizeof(before));
         act(r, probe_fsm_hear(&r->fsm, h, now));
-        if (r->fsm.question.is_thorough && r->fsm.station_count > stations && r->fn != NULL)
+        if (r->fsm.question.is_thorough && r->fn != NULL &&
+            memcmp(before, r->fsm.stations, sizeof(before)) != 0)
             r->fn(r->arg, &r->fsm);
         tick(at->prober, r, now); /* the SYN follows the answer at once */
     }

@@ -133,6 +133,8 @@ static void hear_station(struct probe_fsm *f, const uint8_t mac[MAC_LEN], struct
     }
     if (f->station_count < PROBE_STATIONS_MAX)
         memcpy(f->stations[f->station_count++], mac, MAC_LEN);
+    else if (f->question.is_thorough) /* its caller sees each one */
+        memcpy(f->stations[PROBE_STATIONS_MAX - 1], mac, MAC_LEN);
     if (f->step != PROBE_ASKING)
         return;
     if (f->question.is_thorough) {
