@@ -338,7 +338,7 @@ def test_services_do_not_change_together(on_cluster, edited, status):
 def test_a_new_service_that_would_not_work_is_named(plan, addresses, spec, reason):
     result = plan([*cluster(), pool("home", addresses), l2(), db(), published(), pod()], written("second", "none", **spec))
     assert result.status == 0 and f"warning: Service default/second: {reason}" in result.out, result.out
-    assert result.out.splitlines()[-2] == "No IP in use is affected, but 1 new Service would not work."
+    assert result.out.splitlines()[-1].startswith("No IP in use is affected, but 1 new Service would not work. Compared the ")
 
 
 def test_a_new_service_finds_its_pods(plan):
