@@ -54,6 +54,15 @@ def test_the_cause_and_the_remedy_name_the_family_that_fails(cluster):
     cluster.expect("broken", f"at {VIP}: for IPv4, the replies leave", f"also fail at {VIP6}: for IPv6, node")
 
 
+def test_both_held_ips_are_named(cluster):
+    dual_stack(cluster)
+    cluster.report(cluster.prober, format=2, findings=[
+        {"service": "default/web", "address": ip, "cause": "held", "text": "", "problem": ["ip-held", host, ip, "REMEDY"]}
+        for ip, host in ((VIP, "a printer"), (VIP6, "a camera"))])
+    cluster.expect("broken", f"a printer has {VIP},")
+    assert f"default/web is not announced at {VIP} or {VIP6}." in cluster.ask("status").out
+
+
 def test_pods_without_an_address_of_one_family(cluster):
     dual_stack(cluster, [])
     cluster.expect("degraded", f"at {VIP6}", "none of its ready endpoints has an IPv6 address")
