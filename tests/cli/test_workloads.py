@@ -39,6 +39,10 @@ def patched(patch):
     return built(patches=[{"target": {"kind": "Deployment"}, "patch": yaml.safe_dump(patch)}])
 
 
+def container(**fields):
+    return patched({"kind": "Deployment", "metadata": {"name": "web"}, "spec": {"template": {"spec": {"containers": [fields]}}}})
+
+
 def pods(o):
     return {"app/pods.yaml": o}
 
@@ -57,6 +61,7 @@ APART = pods(None) | built("web.yaml") | {"pods/o.yaml": workload(), "pods/kusto
 GREEN = {"app/green.yaml": workload(OTHER, name="green")}
 POD_NAME, POD_INDEX = {"statefulset.kubernetes.io/pod-name": "web-0"}, {"apps.kubernetes.io/pod-index": "0"}
 STATEFUL = pods(workload(kind="StatefulSet"))
+NAMED = {"app/web.yaml": web(target="http")}
 
 
 @pytest.fixture
@@ -114,6 +119,8 @@ HARMFUL = {
     "an immutable selector": ({}, {"app/web.yaml": web(OTHER)} | pods(workload(OTHER)), "its selector changes"),
     "the same by common labels": (built(), built(commonLabels={"a": "b"}), "its selector changes"),
     "a port name that it lacks": ({}, {"app/web.yaml": web(target="https")}, "has the port https/TCP"),
+    "its port is renamed": (NAMED, pods(workload(port="www")), "no longer has the port http/TCP"),
+    "the same below a patch": (NAMED | container(name="a", image="web:2"), pods(workload(port="www")), "no longer has the port http/TCP"),
     "it may be unready": ({"app/web.yaml": web(publishNotReadyAddresses=True)} | GREEN,
                           {"app/web.yaml": web(OTHER)}, "its selector changes"),
 }
@@ -143,6 +150,15 @@ HARMLESS = {
     "an unsupported patch": (built(), patched([{"op": "copy", "from": "/spec/a", "path": "/spec/b"}])),
     "a switch to another one": (GREEN, {"app/web.yaml": web(OTHER)}),
     "a port name that it has": ({}, {"app/web.yaml": web(target="http")}),
+    "a port name that it never had": ({"app/web.yaml": web(target="https")}, pods(workload(port="www"))),
+    "a port name that is not used": ({}, pods(workload(port="www"))),
+    "a port is renamed in both": (NAMED, {"app/web.yaml": web(target="www")} | pods(workload(port="www"))),
+    "another one keeps the port": (NAMED | {"app/canary.yaml": workload(name="canary")}, pods(workload(port="www"))),
+    "a patch for its container": (NAMED | built(), container(name="a", image="web:2")),
+    "a patch for a further port": (NAMED | built(), container(name="a", ports=[{"name": "metrics", "containerPort": 9090}])),
+    "its port moves to a patch": (NAMED | built(),
+                                  pods(workload(port="www")) | container(name="a", ports=[{"name": "http", "containerPort": 80}])),
+    "a patch for a sidecar": (NAMED | built(), container(name="b", image="proxy:1")),
 }
 
 
@@ -150,6 +166,11 @@ HARMLESS = {
 def test_a_service_keeps_its_pods(compare, base, change):
     result = compare(base, change)
     assert result.status == 0 and "(Deployment)" not in result.out, result.out
+
+
+def test_an_immutable_selector_is_named(compare):
+    result = compare({}, {"app/web.yaml": web(OTHER)} | pods(workload(OTHER)))
+    assert result.status == 4 and "Deployment web has a new selector" in result.out and "do not show" not in result.out, result.out
 
 
 @pytest.mark.parametrize("folder", ["app", "prod"])

@@ -224,7 +224,10 @@ static void predict_endpoints(struct manifest *m, const struct manifest *old,
 {
     struct workload_change change = {m, old};
     const struct pod_source workloads = {workloads_read_pods, &change};
-    const size_t count = slices_rewrite(m->store, old->store, cluster, &workloads, &m->warnings);
+    struct edited_workloads edited = workloads_edited(&change);
+    const struct pod_source old_workloads = {workloads_read_edited_pods, &edited};
+    const size_t count =
+        slices_rewrite(m->store, old->store, cluster, &workloads, &old_workloads, &m->warnings);
 
     if (count > 0)
         fault_add(&m->assumed, NULL, "%zu %s", count,

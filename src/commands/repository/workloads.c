@@ -5,6 +5,7 @@
 #include "model/decode.h"
 #include "repository/ours.h"
 
+#include <errno.h>
 #include <string.h>
 
 static json_t *member_at(const json_t *json, const char *key, const char *key_below)
@@ -298,26 +299,88 @@ static bool changes_its_selector(const struct workload_change *c, const struct d
     return false;
 }
 
-/* An invalid template makes no Pods. */
+/* An invalid template makes no Pod. */
+static void add_pod(struct store *into, const json_t *workload)
+{
+    CLEANUP(fault_list_done) struct fault_list faults = {0};
+    CLEANUP(err_done) struct err err = {0};
+    CLEANUP(json_decrefp) json_t *doc = NULL;
+    struct object *pod;
+
+    doc = json_pack("{s:s, s:s, s:{s:o}, s:O*}", "apiVersion", "v1", "kind", "Pod", "metadata",
+                    "name", json_sprintf("pod-%zu", store_list(into, OBJ_POD).count), "spec",
+                    json_object_get(workloads_template((json_t *)(uintptr_t)workload), "spec"));
+    if (object_decode(&pod, doc, (struct origin){.file = ""}, &faults, &err) == DECODE_OK)
+        store_put_take(into, pod);
+}
+
+/* Kustomize merges the containers of a patch, but kustomize_merge replaces them. So the ports of
+ * the workload as it is written count, too. */
+static void add_pods(struct store *into, const struct document *workload)
+{
+    add_pod(into, workload->json);
+    add_pod(into, workload->source);
+}
+
 int workloads_read_pods(void *arg, const struct object *service, struct store *into,
                         struct err *err)
 {
     const struct workload_change *c = arg;
     const struct document_list *all = &c->now->repository->built_apart;
+    const json_t *refused = NULL;
 
     for (size_t i = 0; i < all->count; i++) {
-        CLEANUP(fault_list_done) struct fault_list faults = {0};
-        CLEANUP(json_decrefp) json_t *doc = NULL;
         const struct document *d = &all->items[i];
-        struct object *pod;
 
-        if (!is_workload_of(c->now, d, service) || changes_its_selector(c, d))
+        if (!is_workload_of(c->now, d, service))
             continue;
-        doc = json_pack("{s:s, s:s, s:{s:o}, s:O*}", "apiVersion", "v1", "kind", "Pod", "metadata",
-                        "name", json_sprintf("pod-%zu", i), "spec",
-                        json_object_get(workloads_template(d->json), "spec"));
-        if (object_decode(&pod, doc, (struct origin){.file = ""}, &faults, err) == DECODE_OK)
-            store_put_take(into, pod);
+        if (changes_its_selector(c, d))
+            refused = d->json;
+        else
+            add_pods(into, d);
+    }
+    if (refused == NULL || store_list(into, OBJ_POD).count > 0)
+        return 0;
+    return err_set(err, -EINVAL,
+                   "%s %s has a new selector, but that field is immutable. Create the workload "
+                   "under a new name instead",
+                   json_member_text(refused, "kind"), repository_meta_text(refused, "name"));
+}
+
+static bool is_unchanged(const struct document *x, const struct document *y)
+{
+    return json_equal(x->json, y->json) && json_equal(x->source, y->source);
+}
+
+/* Most commits edit few workloads, so most Services need not be compared with all of them. */
+struct edited_workloads workloads_edited(const struct workload_change *c)
+{
+    const struct document_list *now = &c->now->repository->built_apart, *old;
+    struct edited_workloads e = {.old = c->old};
+
+    if (c->old->repository == NULL)
+        return e;
+    old = &c->old->repository->built_apart;
+    e.to = old->count;
+    while (e.from < e.to && e.from < now->count &&
+           is_unchanged(&old->items[e.from], &now->items[e.from]))
+        e.from++;
+    for (size_t k = now->count;
+         k > 0 && e.from < e.to && is_unchanged(&old->items[e.to - 1], &now->items[k - 1]); k--)
+        e.to--;
+    return e;
+}
+
+int workloads_read_edited_pods(void *arg, const struct object *service, struct store *into,
+                               struct err *)
+{
+    const struct edited_workloads *e = arg;
+
+    for (size_t i = e->from; i < e->to; i++) {
+        const struct document *d = &e->old->repository->built_apart.items[i];
+
+        if (is_workload_of(e->old, d, service))
+            add_pods(into, d);
     }
     return 0;
 }

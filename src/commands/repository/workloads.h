@@ -17,10 +17,22 @@ struct workload_change {
     const struct manifest *now, *old;
 };
 
-/* The function of a struct pod_source whose `arg` is a struct workload_change. It adds one Pod
- * without a status for each workload of the Service. */
+/* The function of a struct pod_source whose `arg` is a struct workload_change. It adds Pods
+ * without a status for each workload of the Service. It fails if the API server would refuse all
+ * of those workloads for their new selectors. */
 NODISCARD int workloads_read_pods(void *arg, const struct object *service, struct store *into,
                                   struct err *err);
+
+/* A range of the workloads of `old`. Those outside of it are the same in the new files. */
+struct edited_workloads {
+    const struct manifest *old;
+    size_t from, to;
+};
+
+struct edited_workloads workloads_edited(const struct workload_change *c);
+/* Like workloads_read_pods, for a struct edited_workloads. It does not fail. */
+NODISCARD int workloads_read_edited_pods(void *arg, const struct object *service,
+                                         struct store *into, struct err *err);
 
 /* Adds a warning with is_doubt for each load balancer in the store of `m` whose Pods in the cluster
  * would all be replaced by Pods that it does not select. */

@@ -23,11 +23,13 @@ struct pod_source {
 /*
  * Rewrites the slices of the load balancers in `now`, which was `old` before the change. `cluster`
  * is NULL for files. Then the Pods are those of the stores, and `old` may get missing slices, too.
- * `workloads` has the Pods that the input would create. The result is the number of Services whose
+ * `workloads` has the Pods that the input would create, and `old_workloads` at least those that it
+ * replaces. That source is not read for a cluster. The result is the number of Services whose
  * existing Pods are known and do not serve, and which are assumed to get those.
  *
  * If a Service could lose endpoints and that cannot be predicted, `warnings` gets one with
  * is_doubt.
  */
 size_t slices_rewrite(struct store *now, struct store *old, const struct pod_source *cluster,
-                      const struct pod_source *workloads, struct fault_list *warnings);
+                      const struct pod_source *workloads, const struct pod_source *old_workloads,
+                      struct fault_list *warnings);
