@@ -3,6 +3,7 @@
 
 #include "api_server.h"
 #include "ask_view.h"
+#include "cluster.h"
 #include "kube/kube_client_int.h"
 
 #include <errno.h>
@@ -438,6 +439,22 @@ void api_client_break(const struct process *p, bool compacts)
         if (!c->is_cancelled)
             fail(c, -ECONNRESET, 0);
     }
+}
+
+static void on_ping_timeout(void *arg)
+{
+    const struct process *p = cluster_process((int)((struct api_faults *)arg - state.faults));
+
+    api_client_break(p, false);
+}
+
+void api_client_silence(int host, int64_t duration)
+{
+    struct api_faults *f = &state.faults[host];
+
+    f->silent_until = later_of(f->silent_until, clock_now() + duration);
+    if (duration > DEAD_NS)
+        clock_after(DEAD_NS, on_ping_timeout, f);
 }
 
 static bool is_late(const struct call *c)

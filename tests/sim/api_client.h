@@ -35,6 +35,8 @@ bool api_server_is_reachable(int host);
 
 /* Ends all calls of the process. `compacts`: it cannot resume its watches, and must list again. */
 void api_client_break(const struct process *p, bool compacts);
+/* Nothing passes for that long. As with the real client, a missed PING also ends idle watches. */
+void api_client_silence(int host, int64_t duration);
 void api_client_forget(struct process *p); /* it has ended; its requests may still arrive */
 
 /* Whether the process may lack a change that is older than the usual delay. */

@@ -171,7 +171,7 @@ static void disturb_api(const struct fault *f)
     int how = step_choice(f->step, "how", "silent|refused|break|expire");
 
     if (how == 0)
-        a->silent_until = later_of(a->silent_until, clock_now() + f->duration);
+        api_client_silence(f->host, f->duration);
     if (how == 1)
         a->refused_until = later_of(a->refused_until, clock_now() + f->duration);
     if (how > 0)
