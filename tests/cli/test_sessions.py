@@ -91,6 +91,19 @@ def test_the_sessions_of_a_lost_node_are_unknown(routed, states):
     assert states("oak") == {"tor": "unknown"} and counted(routed) == ["1", "1", "?"]
 
 
+@pytest.mark.parametrize(("witnesses", "named_by_oak"), [(["elm"], []), (["elm", "fir"], ["fir"])], ids=["one witness", "outdated witness"])
+def test_the_sessions_of_a_speaker_without_the_api_server_are_unknown(routed, states, witnesses, named_by_oak):
+    routed.report("oak", withoutAPI=named_by_oak, established=established(TOR))
+    for name in witnesses:
+        routed.report(name, withoutAPI=["oak"], established=established(TOR))
+    assert states("oak") == {"tor": "unknown"} and counted(routed) == ["1", "1", "?"]
+    status, sessions = routed.ask("status"), routed.ask("status", "bgp")
+    assert status.status == 1 and "The speaker on oak has lost its connection to the API server" in status.out, status.out
+    assert sessions.status == 1 and "lost its connection to the API server" in sessions.out
+    said = routed.ask("explain", "web", "-o", "json").out
+    assert "by BGP with 2 of 3 routes" in said and "peer tor is unknown on oak" in said, said
+
+
 def test_a_speaker_that_lists_only_failures_raises_no_alarm(routed, states):
     routed.report("oak")
     assert states("oak") == {"tor": "unknown"} and counted(routed) == ["1", "1", "?"]

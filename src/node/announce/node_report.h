@@ -31,7 +31,7 @@ struct node_report_addresses {
     const struct reachability *reachability; /* NULL: this node takes no part */
     bool forwards_connections;               /* FEATURE_FORWARDING */
     /* As in struct member_report. */
-    bool has_proxy_port, awaits_proxy, lacks_config, misses_node, lacks_sessions;
+    bool has_proxy_port, awaits_proxy, lacks_config, misses_node, lacks_sessions, lacks_api;
 };
 
 /* Call it when interfaces have changed, or the configuration, which names some; `cfg` is NULL
