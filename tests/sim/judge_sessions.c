@@ -11,22 +11,47 @@
 #include "router.h"
 #include "verdict.h"
 
+#define UNTOLD_NS SECONDS(90)  /* a missed PING, eight looks of the speaker, and another's report  \
+                                */
+#define WITNESS_NS SECONDS(80) /* after its own outage, a speaker names no other one */
+
 static const enum ip_family families[IP_FAMILIES] = {IP_V4, IP_V6};
 
 static struct {
     int64_t in_cluster_at;          /* the last time that it had the cluster network */
+    int64_t untold_at;              /* the last time that is_told was false */
+    int64_t unfit_at;               /* the last time that it could not report */
     int64_t may_claim[IP_FAMILIES]; /* until then, its session may be called established */
 } nodes[NODES_MAX];
+
+static bool can_report(int n)
+{
+    const struct process *p = cluster_process(n);
+
+    return process_runs(p) && network_is_attached(n) && api_client_can_write(p) &&
+           !api_client_is_behind(p);
+}
+
+/* It alone has lost the API server, and can tell that to the other speakers. */
+static bool is_told(int n)
+{
+    for (int other = 0; other < cluster_shape()->nodes; other++) {
+        if (other != n && nodes[other].unfit_at > 0 &&
+            clock_now() < nodes[other].unfit_at + WITNESS_NS)
+            return false;
+    }
+    return cluster_shape()->nodes > 1 && incidents()->steps <= 2 &&
+           process_runs(cluster_process(n)) && network_is_attached(n) && network_is_in_cluster(n) &&
+           (!api_server_is_reachable(n) || clock_now() < api_faults_of(n)->refused_until);
+}
 
 /* It cannot learn that a session has ended, or cannot report it, and nothing shows that yet. */
 static bool is_stuck(int n)
 {
-    const struct process *p = cluster_process(n);
     const int64_t unnoticed = incidents()->single != NULL ? DETECT_NS : NODE_GRACE_NS;
 
     return clock_now() <= nodes[n].in_cluster_at + unnoticed &&
-           (!process_runs(p) || !network_is_attached(n) || !api_client_can_write(p) ||
-            api_client_is_behind(p));
+           clock_now() <= nodes[n].untold_at + UNTOLD_NS && !can_report(n);
 }
 
 /* A stuck node may repeat what was true, but never gains a session by that. */
@@ -35,6 +60,10 @@ void sessions_look(void)
     for (int n = 0; n < cluster_shape()->nodes; n++) {
         if (network_is_in_cluster(n))
             nodes[n].in_cluster_at = clock_now();
+        if (!can_report(n))
+            nodes[n].unfit_at = clock_now();
+        if (!is_told(n))
+            nodes[n].untold_at = clock_now();
         for (size_t i = 0; i < IP_FAMILIES; i++) {
             int64_t *until = &nodes[n].may_claim[i];
 
