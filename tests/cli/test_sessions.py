@@ -119,3 +119,13 @@ def test_a_refusal_names_its_object(routed):
     routed.report("oak", error=f"configuration error: {fault['message']}", established=established(TOR))
     [cause] = (c["summary"]["cause"] for c in routed.ask("status", "-o", "json").json["causes"] if "refused by oak" in c["text"])
     assert "BGPPeer metallb-system/spare: " in cause and counted(routed) == ["1"] * 3
+
+
+@pytest.mark.parametrize("words", [["status"], ["status", "-v"], ["plan"]], ids=" ".join)
+@pytest.mark.parametrize("end", [{"kind": "received", "code": 514}, {"kind": "noOpen"}], ids=["notification", "no OPEN"])
+def test_sessions_that_are_down_for_different_reasons(routed, words, end):
+    why = "the peer sent a NOTIFICATION: OPEN Message Error, Bad Peer AS; it expects another AS number from this node"
+    routed.report("elm", established={}, sessionsDown=[{"peer": "tor", "why": why, "end": end}])
+    routed.report("fir", established={}, sessionsDown=DOWN)
+    said = " ".join(routed.ask(*words).out.split())
+    assert "is not established on elm (" in said and "), nor on fir" in said, said
