@@ -76,10 +76,10 @@ static void test_sessions_are_grouped_by_error(void **state)
         const char *why[6], *cause, *evidence;
     } rows[] = {
         {{"x", "x", "x"}, "a, b, c (x)", ""},
-        {{"x", "y", "x"}, "a, c (x)", "Nor is it on b (y)."},
-        {{"", "y"}, "a (no error yet)", "Nor is it on b (y)."},
+        {{"x", "y", "x"}, "a, c (x), nor on b", "Nor is it on b (y)."},
+        {{"", "y"}, "a (no error yet), nor on b", "Nor is it on b (y)."},
         {{"x", "y", "z", "v", "x", "w"},
-         "a, e (x)",
+         "a, e (x), nor on b, c, d, f",
          "Nor is it on b (y). Nor is it on c (z). Nor is it on d, f (other reasons)."},
     };
     const char *names[] = {"a", "b", "c", "d", "e", "f"};
