@@ -66,6 +66,8 @@
  *   D7-count    `status` counts more sessions for a node.     the cluster network, that holds for
  *                                                             DETECT_NS after a single step, and
  *                                                             else until its Node is Unknown.
+ *                                                             If it alone lacks the API server,
+ *                                                             that holds for UNTOLD_NS.
  */
 #pragma once
 
