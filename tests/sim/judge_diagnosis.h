@@ -68,6 +68,8 @@
  *                                                             else until its Node is Unknown.
  *                                                             If it alone lacks the API server,
  *                                                             that holds for UNTOLD_NS.
+ *   D7-alone    `status` says that a speaker has lost the
+ *               API server, but only all together have.
  */
 #pragma once
 
