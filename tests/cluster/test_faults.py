@@ -163,6 +163,36 @@ def test_ten_minutes_without_an_answer(plane, speakers, controllers):
     without_withdrawal(survivors)
 
 
+def test_one_speaker_loses_the_server(plane, speakers, relay, tmp_path):
+    """The other speakers report it, and nothing moves."""
+    def is_named():
+        argv = [binary(), "status", "--cluster", "--kubeconfig", plane.kubeconfig("admin")]
+        with InNamespace(plane.namespace):
+            said = subprocess.run(argv, env=ENV, capture_output=True, text=True, check=False).stdout
+        assert "SPEAKER" in said
+        return f"The speaker on {owner} has lost its connection to the API server" in said
+
+    nodes = ("oak", "elm", "fir")
+    owner = natural_owner(VIP, nodes)
+    configure(plane, nodes)
+    assign(plane, nodes=nodes)
+    programs = [speakers.start(owner, env=way(tmp_path, plane, "speaker", server=relay.url)),
+                *(speakers.start(n) for n in nodes if n != owner)]
+    speakers.until_owned(VIP, owner)
+    until_statuses(plane, (owner, "web", []))
+    stays(speakers, VIP, owner, seconds=5)
+    assert not is_named()
+    for program in programs:
+        program.begun = len(program.log())
+    relay.set(refuse)
+    until(is_named, LONG, "status names the speaker", step=2)
+    assert speakers.owners(VIP) == {owner}
+    relay.set(None)
+    until(lambda: not is_named(), LONG, "status no longer names it", step=1)
+    assert speakers.owners(VIP) == {owner}
+    without_withdrawal(programs)
+
+
 def compact(plane):
     """Compacts etcd. An API server that starts afterwards answers requests for older versions with 410."""
     etcd = f"http://127.0.0.1:{plane.ports['etcd'].number}/v3/kv/"
