@@ -128,4 +128,18 @@ def test_sessions_that_are_down_for_different_reasons(routed, words, end):
     routed.report("elm", established={}, sessionsDown=[{"peer": "tor", "why": why, "end": end}])
     routed.report("fir", established={}, sessionsDown=DOWN)
     said = " ".join(routed.ask(*words).out.split())
-    assert "is not established on elm (" in said and "), nor on fir" in said, said
+    assert "is not established on elm " in said and "), nor on fir" in said, said
+
+
+@pytest.mark.parametrize("nodes", [["oak"], list(IPS)], ids=["one node", "all nodes"])
+def test_sessions_that_are_down_while_the_configuration_is_refused(routed, nodes):
+    routed.api.put("bgppeers", bgp_peer("spare", "192.0.2.253", bfdProfile="nope"))
+    error = f"configuration error: {routed.ask('check', '-o', 'json').json['faults'][0]['message']}"
+    for name in IPS:
+        sessions = {"established": {}, "sessionsDown": DOWN} if name in nodes else {"established": established(TOR)}
+        routed.report(name, error=error, **sessions)
+    down = f"BGP session with peer tor is not established on {', '.join(sorted(nodes))} (connection refused)"
+    for words in ["status"], ["explain", "web", *["-v"] * (len(nodes) == 1)]:
+        said = " ".join(routed.ask(*words).out.split())
+        assert down in said and "nope" in said, said
+    assert routed.ask("status").out.count(down) == 1
