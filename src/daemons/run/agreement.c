@@ -13,9 +13,10 @@ enum { EARLY_STAMP = 1 };
 /* A holding that one or more hosts have. */
 struct bid {
     struct holding h;
-    bool is_in_force; /* on some host */
-    bool
-        is_refused; /* it keeps other Services from its IPs, but its own Service gets another bid */
+    uint32_t revision; /* the highest of those hosts */
+    bool is_in_force;  /* on some host */
+    /* It keeps other Services from its IPs, but its own Service gets another bid. */
+    bool is_refused;
     enum { BID_LOST, BID_CONTESTED, BID_WON } outcome;
 };
 
@@ -24,25 +25,31 @@ struct bids {
     size_t count;
 };
 
-static int by_stamp(const void *a, const void *b)
+static int by_stamp(const struct bid *x, const struct bid *y)
 {
-    const struct holding *x = &(*(const struct bid *const *)a)->h,
-                         *y = &(*(const struct bid *const *)b)->h;
-
-    if (x->stamp != y->stamp)
-        return x->stamp > y->stamp ? -1 : 1;
-    return holding_cmp(x, y);
+    return (x->h.stamp < y->h.stamp) - (x->h.stamp > y->h.stamp);
 }
 
 /* The order of agreement.h. */
 static int by_rank(const void *a, const void *b)
 {
-    const struct holding *x = &(*(const struct bid *const *)a)->h,
-                         *y = &(*(const struct bid *const *)b)->h;
+    const struct bid *x = *(const struct bid *const *)a, *y = *(const struct bid *const *)b;
 
-    if (x->is_announced != y->is_announced)
-        return x->is_announced ? -1 : 1;
-    return by_stamp(a, b);
+    if (x->h.is_announced != y->h.is_announced)
+        return x->h.is_announced ? -1 : 1;
+    return x->h.stamp != y->h.stamp ? by_stamp(x, y) : holding_cmp(&x->h, &y->h);
+}
+
+/* The order of hosts that start together. All their first IPs have the same stamp. */
+static int by_state(const void *a, const void *b)
+{
+    const struct bid *x = *(const struct bid *const *)a, *y = *(const struct bid *const *)b;
+
+    if (x->h.stamp != y->h.stamp)
+        return by_stamp(x, y);
+    if (x->h.is_announced == y->h.is_announced && x->revision != y->revision)
+        return x->revision > y->revision ? -1 : 1;
+    return by_rank(a, b);
 }
 
 static int by_holding(const void *x, const void *y)
@@ -71,6 +78,7 @@ static void add_bids(struct bids *all, const struct agreement_question *q,
 
     for (size_t i = 0; i < list->count; i++) {
         struct bid b = {.h = list->items[i],
+                        .revision = host->revision,
                         .is_in_force = list == &host->assigned && (q->is_running || !is_own)};
 
         if (is_late(host, reached))
@@ -97,6 +105,7 @@ static void combine_bids(struct bids *all)
             continue;
         }
         same->h.stamp = b->h.stamp > same->h.stamp ? b->h.stamp : same->h.stamp;
+        same->revision = b->revision > same->revision ? b->revision : same->revision;
         same->h.is_announced |= b->h.is_announced;
         same->h.is_fixed |= b->h.is_fixed;
         same->is_in_force |= b->is_in_force;
@@ -167,15 +176,15 @@ static void award(struct bids *all, const struct agreement_question *q, bool are
     for (size_t i = 0; i < all->count; i++)
         ordered[i] = &all->items[i];
     if (all->count > 1)
-        qsort(ordered, all->count, sizeof(struct bid *), are_starting ? by_stamp : by_rank);
+        qsort(ordered, all->count, sizeof(struct bid *), are_starting ? by_state : by_rank);
     for (size_t i = 0; i < all->count; i++) {
         struct bid *b = ordered[i];
 
         if (map_find_str(&served, b->h.service) != NULL) {
             if (!b->is_in_force)
                 continue;
-            b->is_refused =
-                true; /* a host that cannot follow the Service goes on using these IPs */
+            /* A host that cannot follow the Service goes on using these IPs. */
+            b->is_refused = true;
         }
         judge_bid(b, &winners, q);
         if (b->outcome != BID_LOST && !b->is_refused)

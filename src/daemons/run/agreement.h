@@ -13,7 +13,7 @@
  *
  * A host that starts more than 2 s after its peers may have missed changes, so its holdings count
  * as the earliest. If all hosts start together, the most recent saved state prevails, so
- * announcements count only after those 2 s.
+ * rule 2 comes before rule 1 during those 2 s, and the host with more changes before rule 3.
  */
 #pragma once
 
@@ -45,8 +45,7 @@ struct agreement agreement_reach(const struct agreement_question *q, struct aren
 /*
  * Returns true if the caller must plan again, with the corrected question. There are two reasons:
  *
- *  - A Service could not follow a peer to other IPs, for instance because their pool is missing
- * here.
+ *  - A Service could not follow a peer to other IPs, for instance because this host lacks the pool.
  *  - A Service was given an IP that a peer still uses for another one, and did not request it.
  */
 bool agreement_correct(struct agreement_question *q, const struct agreement *reached,

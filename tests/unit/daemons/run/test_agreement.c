@@ -91,6 +91,22 @@ static void first_ips_do_not_displace_a_saved_state(void **)
     check(agreement_conclude(&q, &reached, &LIST(assigned("web", 1, 0)), a), host(0, saved), saved);
 }
 
+static void an_announcement_decides_between_first_ips(void **)
+{
+    const struct holdings in_use = LIST(announced("api", 2, 1), announced("web", 1, 1));
+
+    check(host(0, LIST(assigned("api", 1, 1), assigned("web", 2, 1))), host(0, in_use), in_use);
+}
+
+static void the_host_with_more_changes_decides_between_first_ips(void **)
+{
+    const struct holdings grown = LIST(assigned("api", 2, 1), assigned("web", 1, 1));
+    struct host_holdings fresh = host(0, LIST(assigned("api", 1, 1), assigned("web", 2, 1)));
+
+    fresh.revision = 2;
+    check(fresh, host(0, grown), grown);
+}
+
 static void services_that_one_host_has_together_share_their_ip(void **)
 {
     const struct holdings both = LIST(assigned("mail", 1, 7), announced("web", 1, 3));
@@ -142,6 +158,8 @@ int main(void)
         cmocka_unit_test(a_late_host_yields),
         cmocka_unit_test(the_most_recent_state_wins_a_common_start),
         cmocka_unit_test(first_ips_do_not_displace_a_saved_state),
+        cmocka_unit_test(an_announcement_decides_between_first_ips),
+        cmocka_unit_test(the_host_with_more_changes_decides_between_first_ips),
         cmocka_unit_test(services_that_one_host_has_together_share_their_ip),
         cmocka_unit_test(a_renamed_service_displaces_nothing_before_its_file_arrives),
         cmocka_unit_test(a_peer_without_ranks_is_overruled_once),
