@@ -316,8 +316,9 @@ static bool set_rank(struct holding *h, const struct agreement_question *q,
     const struct holding *best = holdings_find(&reached->best, h->service);
     const struct holding *before = own_holding(q, h->service);
 
+    /* A holding that has won must come before those of the next late host. */
     if (best != NULL && holding_cmp(best, h) == 0) {
-        h->stamp = best->stamp;
+        h->stamp = best->stamp > EARLY_STAMP ? best->stamp : EARLY_STAMP;
         h->is_announced = best->is_announced;
         return false;
     }
