@@ -316,9 +316,11 @@ static bool set_rank(struct holding *h, const struct agreement_question *q,
     const struct holding *best = holdings_find(&reached->best, h->service);
     const struct holding *before = own_holding(q, h->service);
 
-    /* A holding that has won must come before those of the next late host. */
     if (best != NULL && holding_cmp(best, h) == 0) {
-        h->stamp = best->stamp > EARLY_STAMP ? best->stamp : EARLY_STAMP;
+        /* A holding that no peer contradicts must come before those of the next late host. */
+        const bool is_accepted = holdings_find(&q->refused, h->service) == NULL;
+
+        h->stamp = best->stamp == 0 && is_accepted ? EARLY_STAMP : best->stamp;
         h->is_announced = best->is_announced;
         return false;
     }
