@@ -334,8 +334,10 @@ static bool set_rank(struct holding *h, const struct agreement_question *q,
         return false;
     /* A Service that the files have moved must come before its own earlier holding. */
     h->is_announced = best != NULL && best->is_announced;
-    /* A first IP must not displace a saved state that is about to arrive. */
-    h->stamp = best == NULL && reached->age_ns < AGREEMENT_TOGETHER_NS ? EARLY_STAMP : next;
+    /* The IPs with which a host starts must not displace a saved state that is about to arrive. */
+    const bool is_edit = best != NULL || (q->is_running && before == NULL);
+
+    h->stamp = is_edit || reached->age_ns >= AGREEMENT_TOGETHER_NS ? next : EARLY_STAMP;
     return true;
 }
 
