@@ -314,6 +314,12 @@ void run_endpoints_know(const struct run_endpoints *e, struct store *, const str
 
 /* --- what the hosts do not simulate --- */
 
+/* They only crash, and never leave. */
+bool membership_loss(const struct membership *, const char *, bool *, int64_t *)
+{
+    return false;
+}
+
 void run_apply_due(struct run *)
 {
 }
