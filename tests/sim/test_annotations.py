@@ -23,6 +23,7 @@ NOT_IN_STEPS = {
     "steellb.io/interfaces": "speakers write it",
     "steellb.io/silent": "speakers write it",
     "steellb.io/responded": "speakers write it, and it never moves an IP",
+    "service.beta.kubernetes.io/load-balancer-source-ranges": "it changes who may connect, not who announces",
     "steellb.io/balance": "it changes which Pods get connections, not who announces",
     "steellb.io/return": "it changes the way of replies, not who announces",
     "steellb.io/gateway": "it changes the way of replies, not who announces",
