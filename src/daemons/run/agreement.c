@@ -334,10 +334,10 @@ static bool set_rank(struct holding *h, const struct agreement_question *q,
         return false;
     /* A Service that the files have moved must come before its own earlier holding. */
     h->is_announced = best != NULL && best->is_announced;
-    /* The IPs with which a host starts must not displace a saved state that is about to arrive. */
-    const bool is_edit = best != NULL || (q->is_running && before == NULL);
+    /* A free choice must not displace a saved state that is about to arrive. */
+    const bool is_wanted = best != NULL || (q->is_running && h->is_fixed);
 
-    h->stamp = is_edit || reached->age_ns >= AGREEMENT_TOGETHER_NS ? next : EARLY_STAMP;
+    h->stamp = is_wanted || reached->age_ns >= AGREEMENT_TOGETHER_NS ? next : EARLY_STAMP;
     return true;
 }
 
