@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-/* The API server allows it only on a load balancer. */
 #define POD_SECURITY "pod-security.kubernetes.io/"
 
 enum { COLUMNS = 100 };
@@ -112,6 +111,7 @@ static void add_patches(struct move *m)
     }
 }
 
+/* The API server allows source ranges, even as an annotation, only on a load balancer. */
 static void add_class_changes(struct move *m)
 {
     size_t count = 0;

@@ -112,7 +112,7 @@ bool repository_makes_service(const struct repository *r, const json_t *doc)
 
 const char *repository_namespace_for(const struct manifest *m, const json_t *doc)
 {
-    const char *given = json_member_text(json_object_get(doc, "metadata"), "namespace");
+    const char *given = repository_meta_text(doc, "namespace");
 
     if (*given != '\0')
         return given;
@@ -123,8 +123,8 @@ const char *repository_namespace_for(const struct manifest *m, const json_t *doc
 
 bool kustomize_is_same_object(const json_t *a, const json_t *b)
 {
-    const char *x = json_member_text(json_object_get(a, "metadata"), "namespace");
-    const char *y = json_member_text(json_object_get(b, "metadata"), "namespace");
+    const char *x = repository_meta_text(a, "namespace");
+    const char *y = repository_meta_text(b, "namespace");
 
     return str_eq(json_member_text(a, "kind"), json_member_text(b, "kind")) &&
            str_eq(repository_meta_text(a, "name"), repository_meta_text(b, "name")) &&

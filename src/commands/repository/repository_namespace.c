@@ -5,7 +5,7 @@
 
 static const char *namespace_of(const struct document *d)
 {
-    return json_member_text(json_object_get(d->json, "metadata"), "namespace");
+    return repository_meta_text(d->json, "namespace");
 }
 
 static size_t count_in(const struct repository *r, const char *namespace)
@@ -52,7 +52,7 @@ const char *repository_secret_elsewhere(const struct manifest *m, const char *na
         const struct document *d = &m->repository->documents[i];
 
         if (!manifest_is_core(d->json, OBJ_SECRET) ||
-            !str_eq(json_member_text(json_object_get(d->json, "metadata"), "name"), name))
+            !str_eq(repository_meta_text(d->json, "name"), name))
             continue;
         found = namespace_of(d);
         if (*found == '\0' || str_eq(found, m->namespace))
