@@ -354,6 +354,11 @@ int prefix_cmp(struct prefix a, struct prefix b)
     return c != 0 ? c : (a.len > b.len) - (a.len < b.len);
 }
 
+int prefix_cmp_ptr(const void *a, const void *b)
+{
+    return prefix_cmp(*(const struct prefix *)a, *(const struct prefix *)b);
+}
+
 /* The shortest prefix that starts at `at` and does not pass `last`. */
 static struct prefix widest_prefix(struct ip at, struct ip last)
 {

@@ -99,6 +99,7 @@ bool prefix_contains(struct prefix p, struct ip a);
 bool prefix_overlaps(struct prefix a, struct prefix b);
 bool prefix_eq(struct prefix a, struct prefix b);
 int prefix_cmp(struct prefix a, struct prefix b); /* by address, then shorter first */
+int prefix_cmp_ptr(const void *a, const void *b); /* for qsort over struct prefix */
 
 /*
  * The minimal ordered list of prefixes that covers first..last (same family, first <= last). `ret`

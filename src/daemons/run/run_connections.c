@@ -125,11 +125,6 @@ static void add_endpoints(const struct collector *c, const struct decide_service
     f->count = prefer_ready(to, f->count);
 }
 
-static int compare_prefixes(const void *a, const void *b)
-{
-    return prefix_cmp(*(const struct prefix *)a, *(const struct prefix *)b);
-}
-
 /* One invalid range admits nobody, in either family. */
 static const struct dnat_clients *clients_of(struct string_list ranges, enum ip_family family,
                                              struct arena *a)
@@ -145,7 +140,7 @@ static const struct dnat_clients *clients_of(struct string_list ranges, enum ip_
     for (size_t i = 0; i < ranges.count; i++)
         count +=
             source_range_parse(&all[count], ranges.items[i]) && all[count].addr.family == family;
-    qsort(all, count, sizeof(*all), compare_prefixes);
+    qsort(all, count, sizeof(*all), prefix_cmp_ptr);
     for (size_t i = 0; i < count; i++) {
         if (kept == 0 || !prefix_overlaps(all[kept - 1], all[i]))
             all[kept++] = all[i];

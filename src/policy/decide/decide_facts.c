@@ -13,11 +13,6 @@ static int owner_cmp(const void *x, const void *y)
     return c != 0 ? c : (a->node > b->node) - (a->node < b->node);
 }
 
-static int network_cmp(const void *x, const void *y)
-{
-    return prefix_cmp(*(const struct prefix *)x, *(const struct prefix *)y);
-}
-
 static int place_cmp(const void *x, const void *y)
 {
     const struct node_place *a = x, *b = y;
@@ -66,7 +61,7 @@ static void remember_addresses(struct node_facts *f, const struct decide_world *
     if (f->owner_count > 1)
         qsort(f->owners, f->owner_count, sizeof(*f->owners), owner_cmp);
     if (f->network_count > 1)
-        qsort(f->networks, f->network_count, sizeof(*f->networks), network_cmp);
+        qsort(f->networks, f->network_count, sizeof(*f->networks), prefix_cmp_ptr);
     for (size_t i = 0; i < f->network_count; i++) {
         if (unique == 0 || !prefix_eq(f->networks[unique - 1], f->networks[i]))
             f->networks[unique++] = f->networks[i];

@@ -102,11 +102,6 @@ static bool is_reached(const struct networks *reached, struct prefix p)
     return false;
 }
 
-static int by_prefix(const void *a, const void *b)
-{
-    return prefix_cmp(*(const struct prefix *)a, *(const struct prefix *)b);
-}
-
 size_t l2_cut_off(const struct l2 *l2, struct prefix *ret, size_t max)
 {
     CLEANUP(networks_done) struct networks reached = {0}, lost = {0};
@@ -115,7 +110,7 @@ size_t l2_cut_off(const struct l2 *l2, struct prefix *ret, size_t max)
     collect(&reached, l2, true);
     collect(&lost, l2, false);
     if (lost.count > 1)
-        qsort(lost.items, lost.count, sizeof(*lost.items), by_prefix);
+        qsort(lost.items, lost.count, sizeof(*lost.items), prefix_cmp_ptr);
     for (size_t i = 0; i < lost.count && count < max; i++) {
         if (!is_reached(&reached, lost.items[i]) &&
             (count == 0 || !prefix_eq(ret[count - 1], lost.items[i])))

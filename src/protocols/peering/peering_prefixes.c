@@ -72,11 +72,6 @@ static void on_prefix(void *arg, struct prefix p)
     sift_down(s->heap, s->count);
 }
 
-static int by_prefix(const void *a, const void *b)
-{
-    return prefix_cmp(*(const struct prefix *)a, *(const struct prefix *)b);
-}
-
 size_t peering_prefixes(const struct peering *peering, const struct peering_range *range,
                         struct prefix *ret, size_t max)
 {
@@ -84,7 +79,7 @@ size_t peering_prefixes(const struct peering *peering, const struct peering_rang
 
     bgp_rib_each(peering->rib, on_prefix, &s);
     if (s.count > 1)
-        qsort(ret, s.count, sizeof(*ret), by_prefix);
+        qsort(ret, s.count, sizeof(*ret), prefix_cmp_ptr);
     return s.count;
 }
 
