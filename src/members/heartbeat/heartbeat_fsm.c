@@ -33,7 +33,7 @@
 
 /* --- data --- */
 
-enum vote { VOTE_NONE, VOTE_HEARS, VOTE_MISSES };
+enum vote : uint8_t { VOTE_NONE, VOTE_HEARS, VOTE_MISSES };
 enum company { COMPANY_UNKNOWN, COMPANY_HAD, COMPANY_NONE };
 
 struct node {
@@ -177,10 +177,23 @@ static struct count count_votes(const struct heartbeat *h, size_t subject, bool 
     return c;
 }
 
+/* Votes are counted for every node after every heartbeat, and this is the much cheaper test. */
+static bool has_accuser(const struct heartbeat *h, size_t subject)
+{
+    for (size_t i = 1; i < h->used; i++) {
+        if (h->nodes[i].votes[subject] == VOTE_MISSES)
+            return true;
+    }
+    return h->nodes[subject].c.missed;
+}
+
 /* Whether most judges miss the node. Judges that are out themselves count only if there are no
  * others. */
 static bool is_missed(const struct heartbeat *h, size_t subject)
 {
+    if (!has_accuser(h, subject))
+        return false;
+
     struct count c = count_votes(h, subject, false);
 
     if (c.judges == 0)

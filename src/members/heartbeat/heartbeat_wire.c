@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "heartbeat/heartbeat_wire.h"
-
 /* SHA256_*() instead of EVP: a tag takes less than a microsecond, without allocating memory.
  * OpenSSL 3 marks these functions as deprecated, but has them in all releases. */
 #define OPENSSL_SUPPRESS_DEPRECATED
+#include "heartbeat/heartbeat_wire.h"
+
 #include <assert.h>
 #include <openssl/crypto.h>
-#include <openssl/sha.h>
 #include <string.h>
 
 #define MAGIC UINT32_C(0x534c4250) /* "SLBP" */
@@ -24,30 +23,34 @@ uint64_t heartbeat_id(const char *name)
     return rd_u64(&r);
 }
 
-/* RFC 2104, for keys up to the length of a block. */
-static void hmac(uint8_t ret[SHA256_DIGEST_LENGTH], const uint8_t *key, size_t key_len,
+static void hash_pad(SHA256_CTX *ctx, const uint8_t key[SHA256_DIGEST_LENGTH], uint8_t fill)
+{
+    uint8_t pad[HMAC_BLOCK];
+
+    memset(pad, fill, sizeof(pad));
+    for (size_t i = 0; i < SHA256_DIGEST_LENGTH; i++)
+        pad[i] ^= key[i];
+    SHA256_Init(ctx);
+    SHA256_Update(ctx, pad, sizeof(pad));
+    OPENSSL_cleanse(pad, sizeof(pad));
+}
+
+static void hmac_set_key(struct heartbeat_key *key, const uint8_t bytes[SHA256_DIGEST_LENGTH])
+{
+    hash_pad(&key->inner, bytes, 0x36);
+    hash_pad(&key->outer, bytes, 0x5c);
+}
+
+/* RFC 2104. A finished context holds only its digest, so it needs no cleansing. */
+static void hmac(uint8_t ret[SHA256_DIGEST_LENGTH], const struct heartbeat_key *key,
                  const void *bytes, size_t len)
 {
-    uint8_t pad[HMAC_BLOCK] = {0}, inner[SHA256_DIGEST_LENGTH];
-    struct rd k = rd_from(key, key_len);
-    SHA256_CTX ctx;
+    SHA256_CTX inner = key->inner, outer = key->outer;
 
-    assert(key_len <= sizeof(pad));
-    rd_copy(&k, pad, key_len);
-    for (size_t i = 0; i < sizeof(pad); i++)
-        pad[i] ^= 0x36;
-    SHA256_Init(&ctx);
-    SHA256_Update(&ctx, pad, sizeof(pad));
-    SHA256_Update(&ctx, bytes, len);
-    SHA256_Final(inner, &ctx);
-    for (size_t i = 0; i < sizeof(pad); i++)
-        pad[i] ^= 0x36 ^ 0x5c;
-    SHA256_Init(&ctx);
-    SHA256_Update(&ctx, pad, sizeof(pad));
-    SHA256_Update(&ctx, inner, sizeof(inner));
-    SHA256_Final(ret, &ctx);
-    OPENSSL_cleanse(pad, sizeof(pad));
-    OPENSSL_cleanse(&ctx, sizeof(ctx));
+    SHA256_Update(&inner, bytes, len);
+    SHA256_Final(ret, &inner);
+    SHA256_Update(&outer, ret, SHA256_DIGEST_LENGTH);
+    SHA256_Final(ret, &outer);
 }
 
 /* Gossip uses SHA-256(secret) as its key. The label makes this key independent of that one. */
@@ -58,7 +61,9 @@ struct heartbeat_key heartbeat_key_from_secret(const uint8_t *secret, size_t len
     uint8_t digest[SHA256_DIGEST_LENGTH];
 
     SHA256(secret != NULL ? secret : (const uint8_t *)"", len, digest);
-    hmac(key.bytes, digest, sizeof(digest), label, sizeof(label) - 1);
+    hmac_set_key(&key, digest);
+    hmac(digest, &key, label, sizeof(label) - 1);
+    hmac_set_key(&key, digest);
     OPENSSL_cleanse(digest, sizeof(digest));
     return key;
 }
@@ -85,7 +90,7 @@ void heartbeat_seal(struct wr *w, const struct heartbeat_key *key)
 {
     uint8_t tag[SHA256_DIGEST_LENGTH];
 
-    hmac(tag, key->bytes, sizeof(key->bytes), w->start, w->len);
+    hmac(tag, key, w->start, w->len);
     wr_bytes(w, tag, HEARTBEAT_TAG_LEN);
 }
 
@@ -126,7 +131,7 @@ enum heartbeat_reading heartbeat_open(struct rd *ret_entries, struct heartbeat_h
     rd_skip(&r, 5); /* magic and kind */
     if (rd_u8(&r) != (key->secret ? 0 : FLAG_NO_SECRET))
         return HEARTBEAT_BAD_TAG;
-    hmac(tag, key->bytes, sizeof(key->bytes), bytes, tagged);
+    hmac(tag, key, bytes, tagged);
     if (CRYPTO_memcmp(tag, bytes + tagged, HEARTBEAT_TAG_LEN) != 0)
         return HEARTBEAT_BAD_TAG;
     *ret_count = rd_u16(&r);

@@ -18,6 +18,7 @@
  */
 #pragma once
 
+#include <openssl/sha.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -27,7 +28,6 @@
 enum {
     HEARTBEAT_NODES_MAX = 96, /* fit into a datagram; larger clusters use ring_fsm.h */
     HEARTBEAT_TAG_LEN = 16,
-    HEARTBEAT_KEY_LEN = 32,
     HEARTBEAT_HEAD_LEN = 60,
     HEARTBEAT_ENTRY_LEN = 13,
     HEARTBEAT_ENTRY_MISSED = 2, /* among its flags */
@@ -44,7 +44,8 @@ enum {
 uint64_t heartbeat_id(const char *name);
 
 struct heartbeat_key {
-    uint8_t bytes[HEARTBEAT_KEY_LEN];
+    /* The states after the padded key, which is thus hashed only once (RFC 2104 section 4). */
+    SHA256_CTX inner, outer;
     bool secret; /* false: a public key, without a memberlist secret */
 };
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "heartbeat/heartbeat_wire.h"
 
+#include <openssl/hmac.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -157,6 +158,27 @@ static void known_bytes(void **state)
     assert_string_equal(hex, want);
 }
 
+/* The library's own HMAC is the oracle for the derivation of the key and for the tag. */
+static void tag_is_hmac_sha256(void **)
+{
+    static const uint8_t label[] = "steellb heartbeat 1";
+
+    for (size_t i = 0; i < ARRAY_SIZE(trips); i++) {
+        const uint8_t *secret = (const uint8_t *)trips[i].secret;
+        const size_t secret_len = strlen(trips[i].secret);
+        const struct heartbeat_key key = heartbeat_key_from_secret(secret, secret_len);
+        const struct heartbeat_packet in = sample(trips[i].count);
+        uint8_t bytes[HEARTBEAT_PACKET_MAX];
+        const size_t tagged = heartbeat_write(bytes, &in, &key) - HEARTBEAT_TAG_LEN;
+        uint8_t digest[SHA256_DIGEST_LENGTH], derived[sizeof(digest)], want[sizeof(digest)];
+
+        SHA256(secret, secret_len, digest);
+        HMAC(EVP_sha256(), digest, sizeof(digest), label, sizeof(label) - 1, derived, NULL);
+        HMAC(EVP_sha256(), derived, sizeof(derived), bytes, tagged, want, NULL);
+        assert_memory_equal(bytes + tagged, want, HEARTBEAT_TAG_LEN);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -165,6 +187,7 @@ int main(void)
         cmocka_unit_test(another_secret_is_refused),
         cmocka_unit_test(values_have_bounds),
         cmocka_unit_test(known_bytes),
+        cmocka_unit_test(tag_is_hmac_sha256),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
