@@ -207,7 +207,8 @@ def test_etcd_member_is_lost(ready):
     """The lost member is not on the owner's node, and is not etcd's leader."""
     with Announcers(ready).start() as announcers:
         owner = announcers.settled()
-        lost = next(n for n in NODES if n not in (owner, ready.etcd_leader()))
+        leader = ready.etcd_leader()
+        lost = next(n for n in NODES if n not in (owner, leader))
         with client(ready) as readyz:
             until(lambda: len(readyz.answers()) > 20, PATIENCE, "answers")
             ready.etcd[lost].kill()
