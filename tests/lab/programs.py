@@ -134,7 +134,10 @@ class Program:
         self.process.send_signal(number)
 
     def pause(self):
+        """Returns when all threads have stopped. On a busy machine, some go on for a while after the signal."""
         self.signal(signal.SIGSTOP)
+        if self.running():
+            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def resume(self):
         self.signal(signal.SIGCONT)
