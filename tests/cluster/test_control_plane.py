@@ -16,7 +16,7 @@ from lab.netns import until
 from lab.objects import endpoints, ips, node, pod, service
 from lab.programs import PATIENCE, ROOT, is_prebuilt
 
-MODULES = {"kube": "v1.37.1", "kube-1.34": "v1.34.3", "kube-1.24": "v1.24.3"}
+MODULES = {"kube": "v1.38.0", "kube-1.34": "v1.34.3", "kube-1.24": "v1.24.3"}
 
 
 @pytest.fixture(scope="module", params=["kube", pytest.param("kube-1.24", marks=pytest.mark.portability)])

@@ -79,7 +79,7 @@ def test_each_image_has_its_bill_of_materials(release, registry, version):
 @pytest.mark.parametrize("module", ["kubectl", "helm-4"], ids=["helm-3", "helm-4"])
 def test_chart_names_the_image_that_was_pushed(registry, version, module):
     chart = f"oci://{registry.host}/charts/steellb"
-    text = helm.run("helm", "template", "metallb", chart, "--version", version, "--plain-http", "--kube-version=1.37.0", module=module)
+    text = helm.run("helm", "template", "metallb", chart, "--version", version, "--plain-http", "--kube-version=1.38.0", module=module)
     assert images_of(o for o in helm.objects(text) if "kind" in o) == {f"{registry.host}/steellb:{version}"}
 
 
