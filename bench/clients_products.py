@@ -9,7 +9,7 @@ import common
 from lab import earlier, images
 from lab.netns import ENV
 from lab.peers import FRR_DAEMONS
-from lab.programs import folder_of, is_prebuilt, kube_command
+from lab.programs import folder_of, is_prebuilt, kube_command, usual_helm
 
 TITLES = {"steellb": "SteelLB", "no-netadmin": "SteelLB, `speaker.netAdmin: false`",
           "metallb": "MetalLB, frr-k8s", "metallb-native": "MetalLB, native",
@@ -44,7 +44,7 @@ def product(name: str, values: list[str]) -> Product:
 
 def modules(names: list[str]) -> list[str]:
     """The modules of tools/build-cluster that a cluster with these products needs."""
-    return [*(["kube-1.34", "etcd", "helm-4"] if is_prebuilt() else ["kube"]), "kubectl",
+    return [*(["kube-1.34", "etcd"] if is_prebuilt() else ["kube"]), "kubectl", usual_helm(),
             *(["metallb", "metallb-chart"] if METALLB.keys() & names else []), *(["frr-k8s"] if "metallb" in names else [])]
 
 

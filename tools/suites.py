@@ -177,7 +177,7 @@ def slow() -> Target:
 def release() -> Target:
     """All suites test the files of one release. tests/net runs the static program under its strict seccomp filter."""
     needs = (Step("build-tested", ["env", "--chdir=tests", f"PYTHONPATH={ROOT}/tools", sys.executable, "-m", "lab.tested_release"],
-                  "build-tested"), RELEASE, download("go-programs", "kube", "kubectl", "helm-4", "metallb-chart", "krew"))
+                  "build-tested"), RELEASE, download("go-programs", "kube", "kubectl", "helm-3", "helm-4", "metallb-chart", "krew"))
     return Target([[pytest("upgrade", "release", "release and upgrade", *needs),
                     pytest("install", "release", "release and install", *needs),
                     pytest("net-static", "net", ALL + " and not timed", *needs, workers=5)],
@@ -189,7 +189,7 @@ def release() -> Target:
 
 def plugins() -> Target:
     """One cluster runs at a time. A retry would start it again."""
-    programs = download("plugins", "kube", "kubectl", "metallb-chart", "flannel", "cilium-agent", "kube-router")
+    programs = download("plugins", "kube", "kubectl", "helm-3", "metallb-chart", "flannel", "cilium-agent", "kube-router")
     return Target([[pytest("plugins", "plugins", "plugins", PLAIN, programs)]], may_retry=False)
 
 

@@ -100,7 +100,7 @@ class Site:
         return [(*ips(s), s["metadata"].get("annotations", {}).get("metallb.io/ip-allocated-from-pool")) for s in found]
 
 
-@pytest.fixture(params=["kubectl", pytest.param("helm-4", marks=pytest.mark.portability)], ids=["helm 3", "helm 4"])
+@pytest.fixture(params=["helm-3", pytest.param("helm-4", marks=pytest.mark.portability)], ids=["helm 3", "helm 4"])
 def site(request):
     reason = netns.missing() or routed.Frr.missing()
     if reason:
@@ -333,7 +333,7 @@ def test_an_interrupted_installation_does_not_affect_the_next(site):
     assert (site.specs(), site.helm("get values")) == before
 
 
-@pytest.mark.parametrize("site", [("kubectl", LATE_CRDS), pytest.param(("helm-4", LATE_CRDS), marks=pytest.mark.portability)],
+@pytest.mark.parametrize("site", [("helm-3", LATE_CRDS), pytest.param(("helm-4", LATE_CRDS), marks=pytest.mark.portability)],
                          ids=["helm 3", "helm 4"], indirect=True)
 def test_the_first_installation_waits_for_the_crds(site):
     site.run(ROOT / "tools" / "install", "--import=true", "--pool=" + WHOLE, "--", FLAGS[1])
@@ -342,7 +342,7 @@ def test_the_first_installation_waits_for_the_crds(site):
 
 
 @pytest.mark.portability
-@pytest.mark.parametrize("site", [("kubectl", LATE_CRDS), ("helm-4", LATE_CRDS)], ids=["helm 3", "helm 4"], indirect=True)
+@pytest.mark.parametrize("site", [("helm-3", LATE_CRDS), ("helm-4", LATE_CRDS)], ids=["helm 3", "helm 4"], indirect=True)
 def test_helm_waits_for_the_crds_as_documented(site):
     site.helm("upgrade --install", OURS, "--create-namespace", *FLAGS, site.values(config(first=WHOLE)))
     assert set(site.specs()) == {"first", "routed", "router"}

@@ -33,7 +33,7 @@ def edited(**pools):
     return {"config": config}
 
 
-@pytest.mark.parametrize("module", ["kubectl", pytest.param("helm-4", marks=pytest.mark.portability)], ids=["helm 3", "helm 4"])
+@pytest.mark.parametrize("module", ["helm-3", pytest.param("helm-4", marks=pytest.mark.portability)], ids=["helm 3", "helm 4"])
 def test_no_step_of_a_release_recreates_an_object(module):
     with ControlPlane() as plane:
         where = {"config": plane.kubeconfig("admin"), "module": module}

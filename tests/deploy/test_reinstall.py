@@ -71,14 +71,11 @@ class Site:
         self.admin.until_gone("Namespace", NAMESPACE, timeout=3 * PATIENCE)
 
 
-@pytest.fixture(params=[("kubectl", "v3."), ("helm-4", "v4.")], ids=["helm 3", "helm 4"])
+@pytest.fixture(params=["helm-3", "helm-4"], ids=["helm 3", "helm 4"])
 def site(request):
-    module, version = request.param
-    folder_or_skip(module)
-    if not run("helm", "version", "--short", module=module).startswith(version):
-        pytest.skip("the prebuilt programs have only Helm 4")
+    folder_or_skip(request.param)
     with ControlPlane(manager=["namespace-controller"]) as plane:
-        yield Site(plane, module)
+        yield Site(plane, request.param)
 
 
 def test_new_installations_find_the_objects(site):

@@ -33,11 +33,10 @@ class Refused(Exception):
     """The program failed; the message is its stderr."""
 
 
-def run(program, *args, config=os.devnull, stdin=None, folder=None, module="kubectl"):
-    """Returns the program's output; `config` is a kubeconfig. The program can be `sh`, with kubectl and Helm 3 on its PATH, or Helm 4 with
-    the module `helm-4`."""
-    env = dict(ENV, HOME=_home.name, KUBECONFIG=str(config),
-               PATH=f"{folder_of(module)}/bin:{clients_path()}:{ENV['PATH']}")
+def run(program, *args, config=os.devnull, stdin=None, folder=None, module=None):
+    """Returns the program's output; `config` is a kubeconfig. The program can be `sh`, with kubectl and Helm on its PATH.
+    `module` selects `helm-3` or `helm-4`."""
+    env = dict(ENV, HOME=_home.name, KUBECONFIG=str(config), PATH=f"{clients_path(module)}:{ENV['PATH']}")
     done = subprocess.run([program, *map(str, args)], env=env, input=stdin, text=True, timeout=5 * PATIENCE, cwd=folder,
                           stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     if done.returncode != 0:

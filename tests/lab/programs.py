@@ -69,9 +69,14 @@ def kube_command(name, module="kube"):
     return [folder_of(module) / "kube", name] if module == "kube" else [folder_of(module) / "bin" / name]
 
 
-def clients_path():
+def usual_helm():
+    """The module of the Helm that tests use unless they ask for a version."""
+    return "helm-4" if is_prebuilt() else "helm-3"
+
+
+def clients_path(helm=None):
     """The part of PATH that has kubectl and helm."""
-    return f"{folder_of('kubectl')}:{folder_of('helm-4')}/bin" if is_prebuilt() else str(folder_of("kubectl"))
+    return f"{folder_of('kubectl')}:{folder_of(helm or usual_helm())}/bin"
 
 
 def prioritize(pid):

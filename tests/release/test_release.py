@@ -76,7 +76,7 @@ def test_each_image_has_its_bill_of_materials(release, registry, version):
         assert bill["packages"][0]["checksums"][0]["checksumValue"] == sha256(release / f"steellb-linux-{arch}")
 
 
-@pytest.mark.parametrize("module", ["kubectl", "helm-4"], ids=["helm-3", "helm-4"])
+@pytest.mark.parametrize("module", ["helm-3", "helm-4"])
 def test_chart_names_the_image_that_was_pushed(registry, version, module):
     chart = f"oci://{registry.host}/charts/steellb"
     text = helm.run("helm", "template", "metallb", chart, "--version", version, "--plain-http", "--kube-version=1.38.0", module=module)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// kubectl, as Kubernetes builds it. Beside it stands helm, which is built as it is.
+// kubectl, as Kubernetes builds it.
 package main
 
 import (
