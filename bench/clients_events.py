@@ -26,6 +26,7 @@ DROP_S = 250  # the longest default hold time is BIRD's, with 240 s
 SPREAD_S = 3  # for a change of one node to reach the other speakers
 PROTECTED_S = 3  # younger connections can end with their entry node
 IDLE = 50  # connections to each IP, in addition to the busy ones; that makes 1,200 to the eight IPs of three nodes
+SETTLE_S = 70  # a new owner repeats its gratuitous frames for a minute
 BOOT_ORDERS = ("together", "speaker first", "kube-proxy first")
 
 
@@ -75,14 +76,32 @@ def footprint(cluster: Cluster, pods: list[dict]) -> dict[str, float]:
     return sorted(samples, key=lambda sample: sum(sample.values()))[len(samples) // 2]
 
 
-def memory(cluster: Cluster, meter: Meter, _node: str) -> None:
-    """The Pods of DaemonSets count for their node, and the others for the cluster. The client's connections are open meanwhile."""
+def places(cluster: Cluster) -> list[tuple[str, list[dict]]]:
+    """The product's Pods. Those of DaemonSets count for their node, and the others for the cluster."""
     pods = cluster.admin.list("Pod", NAMESPACE)
     daemons = [pod for pod in pods if pod["metadata"]["ownerReferences"][0]["kind"] == "DaemonSet"]
+    return [*((EACH_NODE, [pod for pod in daemons if pod["spec"]["nodeName"] == node]) for node in cluster.nodes),
+            (ONCE, [pod for pod in pods if pod not in daemons])]
+
+
+def memory(cluster: Cluster, meter: Meter, _node: str) -> None:
+    """The client's connections are open meanwhile."""
     with meter.measure("the memory is measured", *cluster.nodes, wait_s=PROTECTED_S):
-        for node in cluster.nodes:
-            meter.record_memory(EACH_NODE, footprint(cluster, [pod for pod in daemons if pod["spec"]["nodeName"] == node]))
-        meter.record_memory(ONCE, footprint(cluster, [pod for pod in pods if pod not in daemons]))
+        for place, pods in places(cluster):
+            meter.record_memory(place, footprint(cluster, pods))
+
+
+def idle_cpu(cluster: Cluster, meter: Meter, _node: str) -> None:
+    """No client is connected. The cgroups also count the processes that probes start."""
+    def used() -> list[float]:
+        return [sum(cgroups.cpu_seconds(cluster.lab.net.tag, "pod" + pod["metadata"]["uid"]) for pod in pods) for _, pods in groups]
+
+    groups = places(cluster)
+    time.sleep(SETTLE_S)
+    before = used()
+    time.sleep(60)
+    for (place, _), start, end in zip(groups, before, used(), strict=True):
+        meter.findings.idle_ms.setdefault((meter.product, place), []).append((end - start) * 1000)
 
 
 # --- speakers ---
@@ -474,5 +493,6 @@ GROUPS = {
     "upgrades": {"restart": Event(restart),
                  "upgrade": Event(upgrade, products=("metallb-native", *earlier.COMMITS)),
                  "rollback": Event(rollback, products=earlier.COMMITS),
-                 "adopt": Event(adopt, products=("metallb-native",))}}
+                 "adopt": Event(adopt, products=("metallb-native",))},
+    "costs": {"idle": Event(idle_cpu)}}
 EVENTS = {name: event for group in GROUPS.values() for name, event in group.items()}

@@ -35,6 +35,7 @@ class Footprint:
 class Findings:
     results: list[Result] = dataclasses.field(default_factory=list)
     footprints: list[Footprint] = dataclasses.field(default_factory=list)
+    idle_ms: dict[tuple[str, str], list[float]] = dataclasses.field(default_factory=dict)  # CPU time per minute, by product and place
 
 
 def cell(results: list[Result]) -> str:
@@ -122,6 +123,12 @@ def memory(footprints: list[Footprint]) -> str:
         parts = ", ".join(f"{name} {mib:.1f}" for name, mib in sorted(largest.programs.items(), key=lambda item: -item[1]))
         rows.append(f"| {TITLES[product]} | {place} | {min(map(total, group)):.1f} to {total(largest):.1f} MiB | {parts} |")
     return _markdown(("product", "Pods", "memory (PSS)", "programs of the largest, in MiB"), rows) if rows else ""
+
+
+def idle(times: dict[tuple[str, str], list[float]]) -> str:
+    """The mean and range over the nodes and rounds, or an empty text."""
+    rows = [f"| {TITLES[product]} | {place} | {_spread(values, unit=' ms')} |" for (product, place), values in times.items()]
+    return _markdown(("product", "Pods", "idle CPU time per minute"), rows) if rows else ""
 
 
 def table(results: list[Result]) -> str:

@@ -77,6 +77,17 @@ def processes(name, below):
     return found
 
 
+def cpu_seconds(name, group):
+    """The CPU time of a group called `group`, somewhere in `name`. It includes that of processes which have ended."""
+    for top in hierarchies():
+        for folder in (top / name).rglob(group):
+            if (folder / "cpuacct.usage").exists():
+                return int((folder / "cpuacct.usage").read_text()) / 1e9
+            if top == TOP:
+                return int(dict(map(str.split, (folder / "cpu.stat").read_text().splitlines()))["usage_usec"]) / 1e6
+    raise AssertionError(f"no cgroup counts the CPU time of {group}")
+
+
 def remove(name):
     """Removes a group recursively. Retries, because the kernel needs a moment after the last process exits."""
     for top in hierarchies():
