@@ -71,7 +71,7 @@ void drain_flows_remember(struct drain_flows *d, const struct speaker_service *s
 
     if (d == NULL || s == NULL || !service_record_has_class(s->record, d->sp->options->lb_class))
         return;
-    slices = service_slices_with_ports(&d->sp->services, s, a);
+    slices = service_slices(&d->sp->services, s, a);
     for (size_t i = 0; i < slices.count; i++)
         remember_slice(d, &slices.items[i]->slice, hash_text(HASH_START, s->key));
 }

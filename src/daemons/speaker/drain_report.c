@@ -97,7 +97,7 @@ static void add_service(struct report_draft *d, const struct speaker_service *s)
 {
     CLEANUP(arena_freep) struct arena *a = arena_new();
     const struct service_table *table = &d->sp->services;
-    const struct object_list slices = service_slices_with_ports(table, s, a);
+    const struct object_list slices = service_slices(table, s, a);
     struct pod_summary pods = {0};
     bool depends[DEPENDENCIES];
 

@@ -80,7 +80,7 @@ void node_flows_set_endpoints(struct speaker *sp, const struct speaker_service *
     const struct node_ports p = a != NULL ? ports_of(sp, s, a) : (struct node_ports){0};
 
     if (p.ip_count > 0)
-        set_endpoints(&p, service_slices_with_ports(&sp->services, s, a), is_stale);
+        set_endpoints(&p, service_slices(&sp->services, s, a), is_stale);
 }
 
 /* A flow that began while the IP was not listed goes to the host itself. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The end of a record of service_table.h in a speaker with rules for its addresses
- * (speaker_rules.c): all ports of a Service and what restricts its clients, and the ports of an
- * EndpointSlice. What is read is in the arena, or points into the record.
+ * The end of a record of service_table.h: the ports of an EndpointSlice and, in a speaker with
+ * rules for its addresses (speaker_rules.c), all ports of a Service and what restricts its clients.
+ * What is read is in the arena, or points into the record.
  */
 #pragma once
 

@@ -222,7 +222,7 @@ static struct address_wish ports_of(struct speaker *sp, struct speaker_service *
         q.slices = service_slices(&sp->services, s, a);
     set_state(sp, s, may_divert ? &q : NULL);
     if (s->diversion_size > 0)
-        q.slices = service_slices_with_ports(&sp->services, s, a);
+        q.slices = service_slices(&sp->services, s, a);
     for (size_t i = 0; i < service->ingress_count; i++) {
         if (!ip_parse(&ip, service->ingress[i].ip) ||
             decide_address_owner(&sp->config.world, ip) >= 0)

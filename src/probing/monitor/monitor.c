@@ -3,6 +3,7 @@
  * watched is kept small, and the state of a running probe is in struct asking. */
 #include "monitor/monitor.h"
 
+#include "base/hash.h"
 #include "model/problem.h"
 #include "monitor/monitor_int.h"
 #include "probe/own_station.h"
@@ -530,10 +531,28 @@ static bool follow_grace(struct monitor *m, struct watched *w, struct mono now)
     return w->scheduled.cause == (is_running ? CAUSE_REFUSED : CAUSE_STARTING);
 }
 
+/* A hash of the Pods' ports that does not depend on the number or the order of the slices. */
+static uint32_t targets_of(struct object_list slices)
+{
+    uint32_t least = UINT32_MAX;
+
+    for (size_t i = 0; i < slices.count; i++) {
+        const struct endpoint_slice *s = &slices.items[i]->slice;
+        uint64_t hash = HASH_START;
+
+        for (size_t k = 0; k < s->port_count; k++)
+            hash = hash_u64(hash, s->ports[k].port);
+        if (s->port_count > 0 && (uint32_t)hash < least)
+            least = (uint32_t)hash;
+    }
+    return least;
+}
+
 static void update(struct monitor *m, struct watched *w, const struct monitor_wish *wish,
                    bool is_outdated, struct mono now)
 {
     const struct schedule_place at = {wish->announcer, monitor_subnet_of(m, w->ip)};
+    const uint32_t targets = targets_of(wish->slices);
 
     w->is_seen = true;
     w->answered = w->keeps_source == wish->keeps_source ? w->answered : 0;
@@ -541,12 +560,13 @@ static void update(struct monitor *m, struct watched *w, const struct monitor_wi
     w->is_steady = wish->is_steady;
     w->complaints = (uint8_t)wish->complaints;
     if (w->scheduled.group != NULL && !is_outdated && w->announcer == wish->announcer &&
-        w->is_routed == wish->is_routed &&
+        w->targets == targets && w->is_routed == wish->is_routed &&
         (at.subnet.len == 0 || schedule_is_in(&w->scheduled, at.subnet)))
         return;
     /* Forget the earlier answers if probes take another path from now on. */
     w->answered = w->is_routed == wish->is_routed ? w->answered : 0;
     w->announcer = w->last_hop = wish->announcer;
+    w->targets = targets;
     if (w->traced != NULL)
         traced_hint(w->traced, HINT_MOVED, 0);
     w->is_routed = wish->is_routed;

@@ -27,6 +27,7 @@ struct watched {
     struct traced *traced;
     struct grace *grace; /* borrowed from the holder */
     uint32_t announcer;
+    uint32_t targets;  /* hash of the Pods' ports; a change makes the last probe outdated */
     uint32_t last_hop; /* hash of the node that answered last, or of the next hop probed last */
     /* The hash of the BGP peer through which the probes go. `answered` holds only for that peer. */
     uint32_t router;

@@ -68,13 +68,13 @@ static bool is_oak(const void *arg, const char *node)
 static struct diversion_question question(struct fixture *f)
 {
     struct service_record *service = service_record_new(&f->service, true);
-    struct slice_record *slice = slice_record_new(&f->slice, true);
+    struct slice_record *slice = slice_record_new(&f->slice);
 
     arena_defer(f->arena, free, service);
     arena_defer(f->arena, free, slice);
     return (struct diversion_question){
         .service = service_record_read_ports(service, f->arena),
-        .slices = slice_records_read_ports(&slice->link, f->arena),
+        .slices = slice_records_read(&slice->link, f->arena),
         .is_dead = is_oak,
     };
 }
@@ -182,11 +182,11 @@ static void only_some_of_many_endpoints_are_used(void **state)
 static void a_new_address_of_an_endpoint_is_a_change(void **state)
 {
     struct fixture *f = *state;
-    CLEANUP(xfreep) struct slice_record *before = slice_record_new(&f->slice, true);
+    CLEANUP(xfreep) struct slice_record *before = slice_record_new(&f->slice);
     CLEANUP(xfreep) struct slice_record *after = NULL;
 
     f->endpoints[0].addresses.items[0] = "198.51.100.9";
-    after = slice_record_new(&f->slice, true);
+    after = slice_record_new(&f->slice);
     assert_false(slice_record_eq(before, after));
 }
 

@@ -192,7 +192,7 @@ static struct view through_records(const struct view *whole, void ***blocks, str
 
     *(*blocks)++ = r;
     for (size_t i = whole->slices.count; i-- > 0;) {
-        struct slice_record *slice = slice_record_new(whole->slices.items[i], false);
+        struct slice_record *slice = slice_record_new(whole->slices.items[i]);
 
         *(*blocks)++ = slice;
         slice->link.next = first;

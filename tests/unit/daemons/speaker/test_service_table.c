@@ -87,7 +87,7 @@ static void keeps_each_condition_of_an_endpoint(void **state)
             .meta = {.namespace = "default", .name = "web-1"},
             .slice = {.address_type = i % 2 ? "IPv6" : "IPv4", .endpoints = e, .endpoint_count = 2},
         };
-        CLEANUP(xfreep) struct slice_record *r = slice_record_new(&from, false);
+        CLEANUP(xfreep) struct slice_record *r = slice_record_new(&from);
         struct object_list all = slice_records_read(&r->link, a);
         const struct endpoint *is = all.items[0]->slice.endpoints;
 
@@ -167,7 +167,7 @@ static void knows_an_equal_slice(void **state)
         .meta = {.namespace = "default", .name = "web-1", .resource_version = "7"},
         .slice = {.address_type = "IPv4", .endpoints = e, .endpoint_count = 3},
     };
-    CLEANUP(xfreep) struct slice_record *r = slice_record_new(&o, false);
+    CLEANUP(xfreep) struct slice_record *r = slice_record_new(&o);
     const struct endpoint kept = e[2], others[] = {{.node = "fir", .conditions.ready = TRI_TRUE},
                                                    {.node = "elms", .conditions.ready = TRI_TRUE},
                                                    {.node = "elm", .conditions.ready = TRI_FALSE}};
@@ -178,11 +178,11 @@ static void knows_an_equal_slice(void **state)
         CLEANUP(xfreep) struct slice_record *other = NULL;
 
         e[2] = i < ARRAY_SIZE(others) ? others[i] : kept;
-        other = slice_record_new(&o, false);
+        other = slice_record_new(&o);
         assert_int_equal(slice_record_eq(r, other), i == ARRAY_SIZE(others));
         o.slice.endpoint_count = 2;
         xfreep(&other);
-        other = slice_record_new(&o, false);
+        other = slice_record_new(&o);
         assert_false(slice_record_eq(r, other));
         o.slice.endpoint_count = 3;
     }

@@ -280,6 +280,35 @@ static void an_unready_pod_may_refuse_for_ten_minutes(void **state)
     assert_string_equal(views(f), V4 " accepted, 1 owners\n");
 }
 
+/* The diagnosis would otherwise blame the new target port for a refusal of the old one. */
+static void a_new_target_port_is_probed_at_once(void **state)
+{
+    struct fixture *f = *state;
+    struct service_port target = {.port = 8080};
+    struct object slice = {.slice = {.address_type = "IPv4", .ports = &target, .port_count = 1}};
+    struct object *items[] = {&slice, &slice};
+
+    f->slices = (struct object_list){(void *)items, 1};
+    let_oak_answer(f);
+    put(f, V4, NULL, false);
+    pass(f, 2000);
+    f->hosts[OAK].refuses = true;
+    target.port = 80;
+    put(f, V4, NULL, false);
+    pass(f, 12000);
+    assert_non_null(strstr(told(f), V4 " lost: "));
+
+    f->hosts[OAK].refuses = false;
+    f->slices.count = 2; /* a further slice with the same ports causes no probe */
+    put(f, V4, NULL, false);
+    pass(f, 2000);
+    assert_non_null(strstr(views(f), V4 " refused"));
+    target.port = 8080;
+    put(f, V4, NULL, false);
+    pass(f, 2000);
+    assert_non_null(strstr(told(f), V4 " back: "));
+}
+
 static void isolated_ports_are_no_failure(void **state)
 {
     static const struct {
@@ -549,6 +578,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(an_address_answers),
         TEST(an_unready_pod_may_refuse_for_ten_minutes),
+        TEST(a_new_target_port_is_probed_at_once),
         TEST(isolated_ports_are_no_failure),
         TEST(an_address_is_lost_and_comes_back),
         TEST(a_port_is_silent),
