@@ -289,7 +289,7 @@ def test_status(running, viewer):
                            "pool            home: 1 of 16 addresses in use",
                            "features        connection forwarding is not enabled on elm"]
     assert [line.split()[:2] for line in lines[1:4]] == [[n, "ready"] for n in sorted(NODES)]
-    assert max(len(line) for line in lines) <= WIDTH
+    assert max(len(line) for line in lines) <= WIDTH, answer.out
     found = running.ask("status", "-o", "json", config=viewer).json
     assert (found["kind"], found["version"], found["problems"]) == ("ClusterStatus", 1, [])
     owner = natural_owner(running.address("web"), NODES)
