@@ -103,10 +103,18 @@ def get(api, kind, version, name):
     return api.call("GET", path_of(kind, version, name)).body
 
 
+# Kubernetes 1.38 has other words for these two rules.
+REWORDED = {"values in body should have at least 1 items": "values: Too few: 0: must have at least 1 item",
+            "reason in body should be at least 1 chars long": "reason: Too short: must be at least 1 character"}
+
+
 def expect_refusal(answer, text):
     assert answer.status == 422, answer.body
     assert answer.body["reason"] == "Invalid"
-    assert text in answer.body["message"]
+    message = answer.body["message"]
+    for old, new in REWORDED.items():
+        message = message.replace(new, old)
+    assert text in message
 
 
 CEL = "x-kubernetes-validations"
