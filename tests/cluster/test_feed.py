@@ -152,8 +152,8 @@ def own_plane():
 
 @pytest.fixture(scope="module")
 def old_plane():
-    """Without watch-lists."""
-    with ControlPlane(args=["--feature-gates=WatchList=false"]) as p:
+    """Without watch-lists, which Kubernetes 1.38 cannot turn off."""
+    with ControlPlane(module="kube-1.34", args=["--feature-gates=WatchList=false"]) as p:
         yield p
 
 
