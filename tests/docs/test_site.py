@@ -92,7 +92,7 @@ def test_all_links_work_in_a_browser(site, url, browser):
 
 def test_the_first_screen_has_the_first_commands(url, browser):
     browser.open(url + "index.html")
-    for selector, text in (("pre", "make demo"), ("pre", "make test"), ("li", "readiness"), ("p", "not been used in production")):
+    for selector, text in (("pre", "make demo"), ("pre", "make test"), ("p", "readiness"), ("p", "not been used in production")):
         assert browser.script(IS_IN_WINDOW, browser.find("article " + selector, text)), text
 
 
