@@ -52,6 +52,8 @@ def on_page_markdown(markdown: str, page: Any, config: Any, **_: Any) -> str:
     folder = "" if page.file.src_uri == "index.md" else os.path.join("docs", here)
     if here == "internals" or not page.file.inclusion.is_in_nav():
         page.meta["search"] = {"exclude": True}
+    if page.file.src_uri == "index.md":
+        page.meta["hide"] = ["toc"]  # with the wider column, the comparison and the first commands fit on one screen
     if page.file.src_uri == "crds.md":
         markdown = SCHEMA_LINE.sub(lambda line: site_crds.markdown(root / line[1]), markdown)
 
