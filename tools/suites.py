@@ -136,7 +136,7 @@ def rest() -> Target:
                    [pytest("net", "net cluster", usual + " and (plain or unsanitized or quick)", PLAIN, GO_PEERS, workers=5),
                     pytest("bgp", "bgp gossip", usual, PLAIN, GO_PEERS, workers=5),
                     pytest("net-tsan", "net", usual + " and threads", build("tsan", "src/steellb"))],
-                   [whole("nodes"), whole("docs"), whole("image"), whole("web"), whole("deploy", workers=2)],
+                   [whole("nodes"), whole("image")], [whole("docs"), whole("web"), whole("deploy", workers=2)],
                    [offline("cli-asan", COMMANDS, usual + " and not unsanitized", SANITIZED)],
                    [meson("unit", RELEASE, UNIT)], [meson("unit-asan", ASAN, UNIT + " --no-suite=long")], [FIXED_FUZZ]],
                   [SIM, meson("sim-asan", ASAN, "--suite=sim --no-suite=long", CORES, patience=100), LINT])
