@@ -255,8 +255,14 @@ def test_broken(lab, name):
         answer = lab.until_verdict(who, name, CASES[name][0].verdict)
         assert answer["status"] == 1 and answer["summary"]["cause"] and answer["summary"]["next"], answer
         assert len(answer["summary"]["cause"].split()) <= 30
-    verdict = lab.until_verdict("viewer", name, CASES[name][0].verdict)["verdict"]
-    assert verdict in json.loads(lab.ask("viewer", "status", "-o", "json").stdout)["problems"]
+
+    def status_agrees():
+        """A hop test can add to the verdict between the two commands, but `status` must always report the Service."""
+        verdict = lab.until_verdict("viewer", name, CASES[name][0].verdict)["verdict"]
+        problems = json.loads(lab.ask("viewer", "status", "-o", "json").stdout)["problems"]
+        assert any(problem.startswith((f"default/{name} ", f"default/{name}:")) for problem in problems), problems
+        return verdict in problems
+    assert status_agrees() or status_agrees()
     if CASES[name][0].has_unready_pod:
         def warnings(of):
             return {e["reason"] for e in lab.plane.admin.list("Event") if e["type"] == "Warning" and e["involvedObject"]["name"] == of}
