@@ -221,8 +221,6 @@ static struct address_wish ports_of(struct speaker *sp, struct speaker_service *
     if (may_divert)
         q.slices = service_slices(&sp->services, s, a);
     set_state(sp, s, may_divert ? &q : NULL);
-    if (s->diversion_size > 0)
-        q.slices = service_slices(&sp->services, s, a);
     for (size_t i = 0; i < service->ingress_count; i++) {
         if (!ip_parse(&ip, service->ingress[i].ip) ||
             decide_address_owner(&sp->config.world, ip) >= 0)

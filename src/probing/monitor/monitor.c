@@ -531,7 +531,8 @@ static bool follow_grace(struct monitor *m, struct watched *w, struct mono now)
     return w->scheduled.cause == (is_running ? CAUSE_REFUSED : CAUSE_STARTING);
 }
 
-/* A hash of the Pods' ports that does not depend on the number or the order of the slices. */
+/* Hashes the ports of each slice, and returns the lowest hash. The result thus stays the same when
+ * slices with the same ports are added, removed or reordered. */
 static uint32_t targets_of(struct object_list slices)
 {
     uint32_t least = UINT32_MAX;
