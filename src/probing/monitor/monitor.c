@@ -531,22 +531,25 @@ static bool follow_grace(struct monitor *m, struct watched *w, struct mono now)
     return w->scheduled.cause == (is_running ? CAUSE_REFUSED : CAUSE_STARTING);
 }
 
-/* Hashes the ports of each slice, and returns the lowest hash. The result thus stays the same when
- * slices with the same ports are added, removed or reordered. */
+/* Hashes the ports of each slice, and combines the lowest and the highest hash. The result thus
+ * stays the same when slices with the same ports are added, removed or reordered. In a rollout to
+ * another port, it changes when the new slice appears, and again when the old one goes. */
 static uint32_t targets_of(struct object_list slices)
 {
-    uint32_t least = UINT32_MAX;
+    uint64_t least = UINT64_MAX, greatest = 0;
 
     for (size_t i = 0; i < slices.count; i++) {
         const struct endpoint_slice *s = &slices.items[i]->slice;
         uint64_t hash = HASH_START;
 
+        if (s->port_count == 0)
+            continue;
         for (size_t k = 0; k < s->port_count; k++)
             hash = hash_u64(hash, s->ports[k].port);
-        if (s->port_count > 0 && (uint32_t)hash < least)
-            least = (uint32_t)hash;
+        least = hash < least ? hash : least;
+        greatest = hash > greatest ? hash : greatest;
     }
-    return least;
+    return (uint32_t)hash_u64(hash_u64(HASH_START, least), greatest);
 }
 
 static void update(struct monitor *m, struct watched *w, const struct monitor_wish *wish,

@@ -309,6 +309,32 @@ static void a_new_target_port_is_probed_at_once(void **state)
     assert_non_null(strstr(told(f), V4 " back: "));
 }
 
+/* A rollout that corrects a named port has a slice for each number. The new Pods may not listen
+ * when their slice appears, so the end of the old slice must cause a probe too. */
+static void the_end_of_a_rollout_to_another_port_is_probed(void **state)
+{
+    struct fixture *f = *state;
+    struct service_port ports[] = {{.port = 8080}, {.port = 80}};
+    struct object a = {.slice = {.address_type = "IPv4", .ports = &ports[0], .port_count = 1}};
+    struct object b = {.slice = {.address_type = "IPv4", .ports = &ports[1], .port_count = 1}};
+    struct object *items[] = {&a, &b};
+
+    let_oak_answer(f);
+    for (size_t corrected = 0; corrected < ARRAY_SIZE(items); corrected++) {
+        f->hosts[OAK].refuses = true;
+        f->slices = (struct object_list){(void *)items, 2};
+        put(f, V4, NULL, false);
+        pass(f, 13000);
+        assert_non_null(strstr(views(f), V4 " refused"));
+
+        f->hosts[OAK].refuses = false;
+        f->slices = (struct object_list){(void *)&items[corrected], 1};
+        put(f, V4, NULL, false);
+        pass(f, 2000);
+        assert_non_null(strstr(views(f), V4 " accepted"));
+    }
+}
+
 static void isolated_ports_are_no_failure(void **state)
 {
     static const struct {
@@ -579,6 +605,7 @@ int main(void)
         TEST(an_address_answers),
         TEST(an_unready_pod_may_refuse_for_ten_minutes),
         TEST(a_new_target_port_is_probed_at_once),
+        TEST(the_end_of_a_rollout_to_another_port_is_probed),
         TEST(isolated_ports_are_no_failure),
         TEST(an_address_is_lost_and_comes_back),
         TEST(a_port_is_silent),
