@@ -26,6 +26,7 @@ WITH_OURS_BEFORE = merged(WITH_OURS, {"controller": NO_PROBES, "speaker": {**NO_
 LACKING = re.compile("forbidden|not permitted|(?<!no )permission|no permission (?!for Leases)|read-only|is missing", re.IGNORECASE)
 SOURCES = {
     "theirs": lambda: chart(THEIRS, WITH_OURS),
+    "theirs-frr-k8s": lambda: chart(THEIRS, merged(WITH_OURS, {"frrk8s": {"enabled": True}})),
     "theirs-native-tls": lambda: chart(THEIRS, merged(merged(VALUES["native"], VALUES["tls"]), WITH_OURS)),
     "theirs-alone": lambda: chart(THEIRS, merged(VALUES["no-membership"], WITH_OURS)),
     **{"theirs-" + version: lambda v=version: chart(folder_or_skip("metallb-" + v) / "chart", WITH_OURS_BEFORE) for version in OLDER},
@@ -53,6 +54,11 @@ def test_an_address_is_given_and_answered(lab, source):
         if source in ("ours", "full"):
             texts = ("open TCP connections survive", "new connections avoid dead nodes", "ping gets no answer")
             until(lambda: all(text in lab.kubectl("steellb", "explain", "web", "-v") for text in texts), PATIENCE, "the defaults", step=0.5)
+
+
+def test_the_values_for_their_chart_leave_no_frr_k8s():
+    """It would keep the BGP sessions, with routes that nothing updates."""
+    assert not [made["metadata"]["name"] for made in SOURCES["theirs"]() if "frr-k8s" in made["metadata"]["name"]]
 
 
 def test_speakers_are_replaced_at_once(lab):
