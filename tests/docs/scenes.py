@@ -66,7 +66,7 @@ def home(world):
 def serving(world):
     """A web server with one Pod, behind the Service `web`."""
     home(world)
-    run(world.on("desk"), world.stand_in("kubectl create deployment web --image=nginxinc/nginx-unprivileged"))
+    run(world.on("desk"), world.stand_in("kubectl create deployment web --image=nginx/nginx-unprivileged"))
     run(world.on("desk"), "kubectl expose deployment web --type=LoadBalancer --port=80 --target-port=8080")
     world.until_address("web", "192.0.2.240")
 

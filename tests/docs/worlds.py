@@ -44,7 +44,7 @@ STAND_INS = {
     r"kubectl apply -f gateway.yaml": "kubectl apply -f gateway.yaml; "
         "kubectl create service loadbalancer edge-istio --tcp=80 --dry-run=client -o yaml | "
         "kubectl label --local -f - gateway.networking.k8s.io/gateway-name=edge -o yaml | kubectl apply -f - >/dev/null",
-    r"nginxinc/nginx-unprivileged": images.name_of("web"),
+    r"nginx/nginx-unprivileged": images.name_of("web"),
     r"docker://registry\.example/": "dir:",
     r"make (test|build)\b": r"make --dry-run \1",
 }
