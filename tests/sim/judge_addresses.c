@@ -430,12 +430,21 @@ static void on_pool_changed(const struct api_change *c, int pool)
 }
 
 /* No step creates a pool with that name or address. */
+static const char *const typos[][2] = {{"metallb.io/" ANNOTATION_POOL, "x"},
+                                       {"metallb.io/" ANNOTATION_IPS, "x"},
+                                       {"metallb.io/" ANNOTATION_IPS, "192.0.2.1"}};
+
+const char *mistyped_request(const struct service_facts *s)
+{
+    for (size_t i = 0; i < ARRAY_SIZE(typos) && s->object != NULL; i++) {
+        if (str_eq(json_annotation(s->object->json, typos[i][0]), typos[i][1]))
+            return typos[i][1];
+    }
+    return NULL;
+}
+
 static bool is_typing_error(const struct api_change *c)
 {
-    static const char *const typos[][2] = {{"metallb.io/" ANNOTATION_POOL, "x"},
-                                           {"metallb.io/" ANNOTATION_IPS, "x"},
-                                           {"metallb.io/" ANNOTATION_IPS, "192.0.2.1"}};
-
     for (size_t i = 0; i < ARRAY_SIZE(typos) && c->before != NULL && c->after != NULL; i++) {
         CLEANUP(json_decrefp) json_t *mistyped = NULL;
 

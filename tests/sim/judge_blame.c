@@ -8,6 +8,7 @@
 #include "cluster.h"
 #include "incidents.h"
 #include "judge_diagnosis.h"
+#include "judge_int.h"
 #include "outages.h"
 #include "router.h"
 #include "router_bfd.h"
@@ -80,6 +81,19 @@ static bool names_family(const struct step *s, const char *text)
            strstr(text, is_v6 ? "2001:db8:" : "198.18.") != NULL;
 }
 
+/* A Service keeps its IP despite a mistyped request, so the cluster counts as healthy. When that IP
+ * leaves its pool, the request is a second fault, and it is why the Service gets no other IP. */
+static bool names_mistyped_request(const char *text, const json_t *cause)
+{
+    for (int i = 0; i < SERVICES; i++) {
+        const char *request = mistyped_request(&facts()->services[i]);
+
+        if (request != NULL && cause_lists(cause, i) && has_word(text, request))
+            return true;
+    }
+    return false;
+}
+
 /* The text names the object of the step, or its kind if the step has deleted it. */
 static bool names_object(const struct step *s, const char *text, const json_t *cause)
 {
@@ -91,7 +105,7 @@ static bool names_object(const struct step *s, const char *text, const json_t *c
     case 'b':
         return strstr(text, "BGPAdvertisement") != NULL;
     case 'p':
-        return has_word(text, s->target) ||
+        return has_word(text, s->target) || names_mistyped_request(text, cause) ||
                (str_eq(s->verb, "delete") && strstr(text, "IPAddressPool") != NULL);
     case 'r':
         return has_word(text, s->target) || strstr(text, "BGPPeer") != NULL ||

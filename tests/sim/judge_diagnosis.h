@@ -43,7 +43,9 @@
  *                                                             deletion of a status than WRITE_NS.
  *                                                             It quotes a silent port, and the
  *                                                             fault has ended, or the IP is routed
- *                                                             and a node drops the probes.
+ *                                                             and a node drops the probes. After
+ *                                                             the edit of a pool, it names a
+ *                                                             request that was already mistyped.
  *   D4-blame    The target is a node, and any problem names   It only says what failed between
  *               another one.                                  these nodes, or quotes a silent port
  *   D4-bystander  A problem lists a Service that other nodes  after the fault has ended.

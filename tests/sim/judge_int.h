@@ -67,6 +67,8 @@ bool requests_addresses(const struct service_facts *s); /* itself, or through a 
 void kept_turn_off(void);                               /* for the rest of the history */
 void kept_at_rest(void);
 
+const char *mistyped_request(const struct service_facts *s); /* the value, or NULL */
+
 /* Whether two versions of a Service ask for the same addresses. */
 bool requests_are_same(const struct api_object *a, const struct api_object *b);
 
