@@ -60,12 +60,14 @@ class Wires:
         self.net.run("lan", "ip", "link", "set", name, "master", "br0")
 
     def connect(self, ip, timeout=PATIENCE, port=0):
-        """Both ends of a new connection."""
+        """Both ends of a new connection. The speakers may also connect to these Pods, because they are in no EndpointSlice."""
         with InNamespace(self.net._name("client")):
             client = self.stack.enter_context(socket.create_connection((ip, 80), timeout, ("", port)))
-        server = self.stack.enter_context(select.select(self.listeners, [], [], PATIENCE)[0][0].accept()[0])
-        server.settimeout(PATIENCE)
-        return client, server
+        while True:
+            server = self.stack.enter_context(select.select(self.listeners, [], [], PATIENCE)[0][0].accept()[0])
+            server.settimeout(PATIENCE)
+            if not readable([server], 0):  # the client has sent nothing, but a probe has closed its connection
+                return client, server
 
     def open_through(self, name, count=5):
         self.steer(name)
