@@ -39,7 +39,8 @@ def pytest_runtestloop(session):
         pytest.exit("the results above are those of the guest", returncode=done.returncode)
     subprocess.run(["modprobe", "--all", *MODULES], check=True)
     subprocess.run(["ip", "netns", "add", "first"], check=True)  # mounts /run/netns; two that do so at once hide each other's files
-    side_by_side.run(session.items, AT_ONCE)
+    is_busy = any(item.path.name.startswith("slow_") for item in session.items)  # one such test keeps the guest's only CPU busy
+    side_by_side.run(session.items, 1 if is_busy else AT_ONCE)
     return True
 
 
