@@ -60,14 +60,20 @@ class Wires:
         self.net.run("lan", "ip", "link", "set", name, "master", "br0")
 
     def connect(self, ip, timeout=PATIENCE, port=0):
-        """Both ends of a new connection. The speakers may also connect to these Pods, because they are in no EndpointSlice."""
+        """Both ends of a new connection."""
         with InNamespace(self.net._name("client")):
             client = self.stack.enter_context(socket.create_connection((ip, 80), timeout, ("", port)))
+        return client, self.accept_client()
+
+    def accept_client(self):
+        """Returns the Pod's end of a connection whose client has sent nothing yet.
+
+        Speakers probe these Pods, because they are in no EndpointSlice. A probe closes its connection, which makes it readable."""
         while True:
             server = self.stack.enter_context(select.select(self.listeners, [], [], PATIENCE)[0][0].accept()[0])
             server.settimeout(PATIENCE)
-            if not readable([server], 0):  # the client has sent nothing, but a probe has closed its connection
-                return client, server
+            if not readable([server], 0):
+                return server
 
     def open_through(self, name, count=5):
         self.steer(name)

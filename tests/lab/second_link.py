@@ -5,7 +5,6 @@
                                    void --- eth1 of the nodes: 192.0.2.0/24, with the default route
 """
 import contextlib
-import select
 import socket
 
 from lab import lan
@@ -66,9 +65,7 @@ class SecondLink(Spread):
         """Both ends of a new connection."""
         with InNamespace(self.net._name("far")):
             client = self.stack.enter_context(socket.create_connection((ip, 80), timeout, (source, 0)))
-        server = self.stack.enter_context(select.select(self.listeners, [], [], PATIENCE)[0][0].accept()[0])
-        server.settimeout(PATIENCE)
-        return client, server
+        return client, self.accept_client()
 
     def open_from(self, sources, name, count=3):
         self.steer(name)
